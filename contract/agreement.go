@@ -1,18 +1,45 @@
 package contract
 
-// agreement is about what is committed (§3.5, §3.6).
+// agreement holds the scenarios about log replication and commitment (§3.5, §3.6).
 var agreement = []Scenario{
 	{Group: "agreement", Name: "commits what is proposed", Setup: three, script: (*scenarioRun).commit},
-	{Group: "agreement", Name: "commits while a minority is down, which then catches up", Setup: five, script: (*scenarioRun).commitWithoutMinority},
-	{Group: "agreement", Name: "acknowledges nothing without a majority", Setup: five, script: (*scenarioRun).commitNothing},
-	{Group: "agreement", Name: "answers clients that all write at once", Setup: three, script: (*scenarioRun).manyClients},
+	{
+		Group: "agreement", Name: "commits while a minority is down, which then catches up",
+		Setup: five, script: (*scenarioRun).commitWithoutMinority,
+	},
+	{
+		Group: "agreement", Name: "acknowledges nothing without a majority",
+		Setup: five, script: (*scenarioRun).commitNothing,
+	},
+	{
+		Group: "agreement", Name: "answers clients that all write at once",
+		Setup: three, script: (*scenarioRun).manyClients,
+	},
 	{Group: "agreement", Name: "a follower takes no proposals", Setup: three, script: (*scenarioRun).proposeToFollower},
-	{Group: "agreement", Name: "what only a cut-off leader had gives way", Setup: three, script: (*scenarioRun).overwriteIsolatedLeader},
-	{Group: "agreement", Name: "backs up over long logs that differ", Setup: five, script: (*scenarioRun).backUpOverLongLogs},
-	{Group: "agreement", Name: "what a deposed leader left behind counts for nothing", Setup: five, script: (*scenarioRun).ignoreDeposedLeadersEntries},
-	{Group: "agreement", Name: "commits although messages are lost, doubled and late", Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).commitUnderLoss},
-	{Group: "agreement", Name: "late and doubled messages undo nothing", Setup: three, Needs: []Capability{Disturbances}, script: (*scenarioRun).lateMessages},
-	{Group: "agreement", Name: "Figure 8: an entry of an earlier term is not committed by counting", Setup: five, Needs: []Capability{OneWayCuts, Disturbances}, script: (*scenarioRun).figure8},
+	{
+		Group: "agreement", Name: "what only a cut-off leader had gives way",
+		Setup: three, script: (*scenarioRun).overwriteIsolatedLeader,
+	},
+	{
+		Group: "agreement", Name: "backs up over long logs that differ",
+		Setup: five, script: (*scenarioRun).backUpOverLongLogs,
+	},
+	{
+		Group: "agreement", Name: "what a deposed leader left behind counts for nothing",
+		Setup: five, script: (*scenarioRun).ignoreDeposedLeadersEntries,
+	},
+	{
+		Group: "agreement", Name: "commits although messages are lost, doubled and late",
+		Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).commitUnderLoss,
+	},
+	{
+		Group: "agreement", Name: "late and doubled messages undo nothing",
+		Setup: three, Needs: []Capability{Disturbances}, script: (*scenarioRun).lateMessages,
+	},
+	{
+		Group: "agreement", Name: "Figure 8: an entry of an earlier term is not committed by counting",
+		Setup: five, Needs: []Capability{OneWayCuts, Disturbances}, script: (*scenarioRun).figure8,
+	},
 }
 
 func (s *scenarioRun) commit() {
@@ -84,7 +111,8 @@ func (s *scenarioRun) proposeToFollower() {
 }
 
 func (s *scenarioRun) overwriteIsolatedLeader() {
-	c, other := s.client(), s.client()
+	c := s.client()
+	other := s.client()
 	first := s.awaitLeader()
 	c.write(1, 1)
 	s.isolate(first)
@@ -115,7 +143,8 @@ func (s *scenarioRun) overwriteIsolatedLeader() {
 // labs.
 func (s *scenarioRun) backUpOverLongLogs() {
 	const many = 40
-	c, flooder := s.client(), s.client()
+	c := s.client()
+	flooder := s.client()
 	c.write(1, 1)
 	first := s.awaitLeader()
 	with := s.others(first)[0]
@@ -140,17 +169,18 @@ func (s *scenarioRun) backUpOverLongLogs() {
 	c.expect(1, 1+2*many)
 }
 
-// flood proposes count commands without waiting for replies. Each abandons the previous one.
+// flood proposes count commands without waiting for replies. Each command abandons the previous command.
 func (c *client) flood(leader, count int) {
 	for range count {
 		c.newCommand(add, 2, 1, 0).send(leader)
 	}
 }
 
-// ignoreDeposedLeadersEntries gives a follower more entries than the next leader has, all from an earlier leader.
-// They must not count as replicas of the new leader's entries.
+// ignoreDeposedLeadersEntries gives a follower a longer log than the next leader's, with entries from an earlier
+// leader. These entries must not count as replicas of the new leader's entries.
 func (s *scenarioRun) ignoreDeposedLeadersEntries() {
-	c, flooder := s.client(), s.client()
+	c := s.client()
+	flooder := s.client()
 	for round := range uint64(4) {
 		first := s.awaitLeader()
 		with := s.pick(1, s.others(first))[0]
@@ -183,7 +213,7 @@ func (s *scenarioRun) commitUnderLoss() {
 	c.expect(1, 30)
 }
 
-// lateMessages reorders messages, so that old ones arrive after newer ones were acknowledged.
+// lateMessages delays and duplicates messages, so that old messages arrive after newer messages were acknowledged.
 func (s *scenarioRun) lateMessages() {
 	clients := s.clients(3)
 	s.disturb(Disturbance{DuplicationPercent: 60, DelayMax: ElectionTimeout / 4})
@@ -203,11 +233,11 @@ func (s *scenarioRun) lateMessages() {
 	clients[0].expect(1, 45)
 }
 
-// figure8 follows Figure 3.7 of the dissertation (Figure 8 of the paper). A later leader
-// replicates an old entry to a majority. Then a server is elected that lacks it and has an entry
-// of a term in between.
+// figure8 follows Figure 3.7 of the dissertation (Figure 8 of the paper). A later leader replicates an entry of an old
+// term to a majority. Then a server is elected that lacks the entry, and has an entry of an intermediate term instead.
 func (s *scenarioRun) figure8() {
-	c, flooder := s.client(), s.client()
+	c := s.client()
+	flooder := s.client()
 	for range 3 {
 		s.figure8Once(flooder)
 		s.disturb(Disturbance{})
@@ -239,9 +269,10 @@ func (s *scenarioRun) figure8Once(flooder *client) {
 	})
 	s.isolate(a, b, e)
 	s.crash(e)
-	// (c) The first two reconnect to a third, which receives the old entry but not the new
+	// (c) The first leader and its follower reconnect to a third server, which receives the old entry but not the new
 	// leader's first entry.
-	c, d := s.others(a, b, e)[0], s.others(a, b, e)[1]
+	c := s.others(a, b, e)[0]
+	d := s.others(a, b, e)[1]
 	s.partition([]int{a, b, c})
 	s.await("the third server has the old entry", 40*ElectionTimeout, func() bool { return s.logReaches(c, old) })
 	s.cutOneWay(a, c)

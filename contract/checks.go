@@ -21,34 +21,35 @@ type appliedLog struct {
 
 // observe checks the invariants on every running server.
 func (s *scenarioRun) observe() {
-	for server, w := range s.servers {
-		if !w.up || w.paused {
+	for server, view := range s.servers {
+		if !view.up || view.paused {
 			continue
 		}
-		if status, ok := s.status(server); ok && (status.Role != Stopped || !w.oldDisk) {
-			s.checkStatus(server, w, &status)
-			s.collectApplied(server, w)
+		if status, ok := s.status(server); ok && (status.Role != Stopped || !view.oldDisk) {
+			s.checkStatus(server, view, &status)
+			s.collectApplied(server, view)
 		}
 	}
 }
 
-// checkStatus checks that term and commit index never decrease while a server runs, that it
-// remembers every term it led, that it applies only committed entries, and that each term has one
-// leader (Election Safety).
-func (s *scenarioRun) checkStatus(server int, w *serverView, status *Status) {
+// checkStatus checks that a server's term and commit index never decrease while it runs, that it remembers every term
+// that it led, and that it applies only committed entries. It also checks that each term has at most one leader
+// (Election Safety).
+func (s *scenarioRun) checkStatus(server int, view *serverView, status *Status) {
 	if status.Member != s.member(server) {
 		s.fail("server %d identifies itself as %v", server, status.Member)
 	}
-	if status.Term < w.term {
-		s.fail("server %d went back from term %d to %d", server, w.term, status.Term)
+	if status.Term < view.term {
+		s.fail("server %d went back from term %d to %d", server, view.term, status.Term)
 	}
-	if status.Commit < w.commit {
-		s.fail("server %d went back from commit index %d to %d", server, w.commit, status.Commit)
+	if status.Commit < view.commit {
+		s.fail("server %d went back from commit index %d to %d", server, view.commit, status.Commit)
 	}
 	if status.Applied > status.Commit {
 		s.fail("server %d has applied %d, but knows only %d to be committed", server, status.Applied, status.Commit)
 	}
-	w.term, w.commit = status.Term, status.Commit
+	view.term = status.Term
+	view.commit = status.Commit
 	switch status.Role {
 	case Stopped:
 		s.fail("server %d has stopped", server)
@@ -57,25 +58,25 @@ func (s *scenarioRun) checkStatus(server int, w *serverView, status *Status) {
 			s.fail("%v and %v both lead in term %d", other, status.Member, status.Term)
 		}
 		s.leaders[status.Term] = status.Member
-		w.ledTerm = status.Term
+		view.ledTerm = status.Term
 	case Follower, Candidate:
 	}
 }
 
 // collectApplied records a server's applied entries, and checks that no other server applied a
 // different entry at the same index (State Machine Safety).
-func (s *scenarioRun) collectApplied(server int, w *serverView) {
-	list, err := s.cluster.Applied(server, w.collected)
+func (s *scenarioRun) collectApplied(server int, view *serverView) {
+	list, err := s.cluster.Applied(server, view.collected)
 	if err != nil {
 		return
 	}
 	r := &s.applied
 	for i := range list {
 		a := list[i]
-		if a.Index <= w.collected {
-			s.fail("server %d applied entry %d after %d", server, a.Index, w.collected)
+		if a.Index <= view.collected {
+			s.fail("server %d applied entry %d after %d", server, a.Index, view.collected)
 		}
-		w.collected = a.Index
+		view.collected = a.Index
 		if known, ok := r.entries[a.Index]; ok {
 			if !bytes.Equal(known.Command, a.Command) || !bytes.Equal(known.Response, a.Response) {
 				s.fail("server %d applied at index %d: %v; another server: %v", server, a.Index, a, known)
@@ -105,16 +106,16 @@ func (s *scenarioRun) healAndConverge() {
 	if s.disturbed {
 		s.disturb(Disturbance{})
 	}
-	for server, w := range s.servers {
+	for server, view := range s.servers {
 		switch {
 		case server == 0:
 			continue
-		case !w.up:
+		case !view.up:
 			s.restart(server)
-		case w.paused:
+		case view.paused:
 			s.resume(server)
 		}
-		if w.diskHeld {
+		if view.diskHeld {
 			s.releaseDisk(server)
 		}
 	}
@@ -151,16 +152,18 @@ func (s *scenarioRun) verify() {
 	s.verifyReads(effects)
 }
 
-// A firstApplication is the first time a command was applied.
+// A firstApplication records the index at which a command was first applied, and its answer. Retries may appear later
+// in the log.
 type firstApplication struct {
 	index  uint64
 	answer answer
 }
 
-// replay applies the recorded log to a fresh machine and returns the effect of every command. Only
-// those of the clients may have one.
+// replay applies the recorded log to a new state machine, and returns the first application of every command. It fails
+// the scenario if a response differs, or if a command took effect that no client has issued.
 func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstApplication {
-	effects, given := map[commandID]firstApplication{}, map[string]bool{}
+	effects := map[commandID]firstApplication{}
+	given := map[string]bool{}
 	for _, a := range s.history.ops {
 		if !a.read {
 			given[string(a.command.encode())] = true
@@ -190,8 +193,8 @@ func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstAp
 	return effects
 }
 
-// verifyCommand checks that an acknowledged command was applied, with the answer that the client
-// saw, and that a refused one was not.
+// verifyCommand checks that an acknowledged command was applied with the answer that the client saw, and that a refused
+// or unsent command was not applied.
 func (s *scenarioRun) verifyCommand(o *operation, effects map[commandID]firstApplication) {
 	e, happened := effects[o.command.commandID]
 	switch {
@@ -214,14 +217,15 @@ func (s *scenarioRun) verifyRegisters(machine statemachine.Machine) {
 		for of := range register.Registers {
 			reply := s.ask(m.Server, Request{Kind: Read, Body: readQuery(of), Mode: Stale})
 			if want := machine.Query(readQuery(of)); reply.Outcome != Done || !bytes.Equal(reply.Body, want) {
-				s.fail("register %d of server %d holds % x (%s), but replaying the log gives % x", of, m.Server, reply.Body, reply.Text, want)
+				s.fail("register %d of server %d holds % x (%s), but replaying the log gives % x",
+					of, m.Server, reply.Body, reply.Text, want)
 			}
 		}
 	}
 }
 
-// verifyReads checks that every register's history is linearizable, and that no
-// stale read saw what the register never held.
+// verifyReads checks that every register's history is linearizable, and that every stale read returned a value that the
+// register held at some time.
 func (s *scenarioRun) verifyReads(effects map[commandID]firstApplication) {
 	for of := range register.Registers {
 		var ops []*operation

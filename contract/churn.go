@@ -3,13 +3,34 @@ package contract
 // churnScenarios combine faults and operator actions, like the unreliable churn tests of MIT's
 // labs.
 var churnScenarios = []Scenario{
-	{Group: "upheaval", Name: "reliable churn: servers come and go while clients write", Setup: five, script: (*scenarioRun).reliableChurn},
-	{Group: "upheaval", Name: "unreliable churn: and messages are lost, doubled and late", Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).unreliableChurn},
-	{Group: "upheaval", Name: "Figure 8 unreliable: leaders come and go and messages are lost", Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).figure8Unreliable},
-	{Group: "upheaval", Name: "links come and go, each for itself", Setup: five, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).flappingLinks},
-	{Group: "upheaval", Name: "paused servers come back into another time", Setup: five, Needs: []Capability{Pauses}, script: (*scenarioRun).pauseChurn},
-	{Group: "upheaval", Name: "members change while servers come and go", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).memberChurn},
-	{Group: "upheaval", Name: "mixed versions", Setup: Setup{Servers: 3, Founders: 3, Earlier: true}, Needs: []Capability{MixedVersions}, script: (*scenarioRun).mixedVersions},
+	{
+		Group: "upheaval", Name: "reliable churn: servers come and go while clients write",
+		Setup: five, script: (*scenarioRun).reliableChurn,
+	},
+	{
+		Group: "upheaval", Name: "unreliable churn: and messages are lost, doubled and late",
+		Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).unreliableChurn,
+	},
+	{
+		Group: "upheaval", Name: "Figure 8 unreliable: leaders come and go and messages are lost",
+		Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).figure8Unreliable,
+	},
+	{
+		Group: "upheaval", Name: "links come and go, each for itself",
+		Setup: five, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).flappingLinks,
+	},
+	{
+		Group: "upheaval", Name: "paused servers come back into another time",
+		Setup: five, Needs: []Capability{Pauses}, script: (*scenarioRun).pauseChurn,
+	},
+	{
+		Group: "upheaval", Name: "members change while servers come and go",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).memberChurn,
+	},
+	{
+		Group: "upheaval", Name: "mixed versions",
+		Setup: Setup{Servers: 3, Founders: 3, Earlier: true}, Needs: []Capability{MixedVersions}, script: (*scenarioRun).mixedVersions,
+	},
 }
 
 // churn runs rounds in which clients write and read at random servers, and then a fault is
@@ -116,7 +137,8 @@ func (s *scenarioRun) pauseChurn() {
 	}
 }
 
-// memberChurn asks for one set of voters after the other, by way of learners.
+// memberChurn repeatedly requests three random voters, with all other servers as learners, while servers crash and
+// restart.
 func (s *scenarioRun) memberChurn() {
 	s.change(s.members(1, 2, 3), s.members(4, 5, 6))
 	s.churn(24, func() {
@@ -137,8 +159,8 @@ func (s *scenarioRun) memberChurn() {
 	})
 }
 
-// mixedVersions upgrades one server after the other while a client writes, and
-// has every mixture elect a leader.
+// mixedVersions upgrades one server after another while a client writes, and forces an election with each mixture of
+// versions.
 func (s *scenarioRun) mixedVersions() {
 	c := s.client()
 	for i, server := range s.all() {

@@ -5,8 +5,7 @@ import "github.com/driftless-raft/driftless/statemachine/session"
 // requestTimeout is how long a client waits for one server before it asks another.
 const requestTimeout = 2 * ElectionTimeout
 
-// A client has its own session and one command in flight. A new command abandons the previous
-// one.
+// A client has its own session, and at most one command in flight. A new command abandons the previous command.
 type client struct {
 	run        *scenarioRun
 	session    uint64
@@ -15,7 +14,7 @@ type client struct {
 	roundRobin int // the latest target that was not chosen by a redirect
 }
 
-// client makes a client and opens its session. Its cluster must have a majority.
+// client creates a client and opens its session, which requires that a majority of the cluster is available.
 func (s *scenarioRun) client() *client {
 	c := &client{run: s, target: 1, roundRobin: 1}
 	var open [session.OpenBytes]byte
@@ -56,9 +55,10 @@ type pendingCommand struct {
 	calls  []Call
 }
 
-// send sends the command, once more if it has been sent before.
+// send sends the command to a server. It may be called repeatedly, to simulate retries.
 func (p *pendingCommand) send(server int) {
-	p.op.sent, p.op.refused = true, false
+	p.op.sent = true
+	p.op.refused = false
 	p.calls = append(p.calls, p.client.run.cluster.Ask(server, Request{Kind: Propose, Body: p.op.command.encode()}))
 }
 
@@ -68,7 +68,8 @@ func (p *pendingCommand) poll() Reply {
 	if p.op.done {
 		return Reply{Outcome: Done}
 	}
-	result, pending := Reply{Outcome: Refused}, false
+	result := Reply{Outcome: Refused}
+	pending := false
 	for _, call := range p.calls {
 		switch reply := call.Reply(); reply.Outcome {
 		case Done:
@@ -165,10 +166,12 @@ type pendingRead struct {
 	call   Call
 }
 
-// beginRead asks one server for a register.
+// beginRead sends a read of a register to one server, and does not wait for the reply.
 func (c *client) beginRead(server, register int, mode ReadMode) *pendingRead {
 	s := c.run
-	a := s.history.invoke(operation{read: true, mode: mode, command: command{commandID: commandID{session: c.session}, register: register}})
+	a := s.history.invoke(operation{
+		read: true, mode: mode, command: command{commandID: commandID{session: c.session}, register: register},
+	})
 	call := s.cluster.Ask(server, Request{Kind: Read, Body: readQuery(register), Mode: mode})
 	return &pendingRead{client: c, op: a, call: call}
 }
@@ -197,7 +200,7 @@ func (r *pendingRead) wait() Reply {
 	return Reply{Outcome: Unknown, Text: "no answer"}
 }
 
-// expect reads a register and ends the scenario if it has another value.
+// expect reads a register, and fails the scenario unless the register holds want.
 func (c *client) expect(register int, want uint64) {
 	if got := c.read(register); got != want {
 		c.run.fail("register %d holds %d, not %d", register, got, want)

@@ -121,8 +121,8 @@ var lies = []struct {
 	}}},
 	{"acknowledged and not committed", "was acknowledged", liar{reply: func(_ int, q *contract.Request, r *contract.Reply) {
 		if r.Reason == contract.Superseded {
-			machine := contract.NewMachine() // one that has nothing but this command
-			session := raft.Index(q.Body[1]) // the index of the entry that opened it
+			machine := contract.NewMachine() // a state machine that will apply no other command
+			session := raft.Index(q.Body[1]) // a session's ID is the index of the entry that opened the session
 			machine.Apply(session, []byte{1})
 			r.Outcome, r.Body = contract.Done, append([]byte(nil), machine.Apply(session+1, q.Body)...)
 		}

@@ -1,19 +1,38 @@
 package contract
 
-// disks are about what is written and not yet durable (§3.8, §10.2.1).
+// disks are the scenarios about data that is written but not yet durable (§3.8, §10.2.1).
 var disks = []Scenario{
-	{Group: "disks", Name: "three of five disks lose their unsynced tail", Setup: five, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).loseUnsyncedEntries},
-	{Group: "disks", Name: "acknowledges nothing that is not durable on a majority", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).acknowledgeDurable},
-	{Group: "disks", Name: "a vote counts only when it is durable", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).voteDurable},
-	{Group: "disks", Name: "a leader whose disk hangs is replaced", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).hungLeader},
-	{Group: "disks", Name: "commits while the leader's own disk is slow", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).slowLeader},
-	{Group: "disks", Name: "crashes between write and sync lose nothing acknowledged", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).crashBeforeSync},
+	{
+		Group: "disks", Name: "three of five disks lose their unsynced tail",
+		Setup: five, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).loseUnsyncedEntries,
+	},
+	{
+		Group: "disks", Name: "acknowledges nothing that is not durable on a majority",
+		Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).acknowledgeDurable,
+	},
+	{
+		Group: "disks", Name: "a vote counts only when it is durable",
+		Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).voteDurable,
+	},
+	{
+		Group: "disks", Name: "a leader whose disk hangs is replaced",
+		Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).hungLeader,
+	},
+	{
+		Group: "disks", Name: "commits while the leader's own disk is slow",
+		Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).slowLeader,
+	},
+	{
+		Group: "disks", Name: "crashes between write and sync lose nothing acknowledged",
+		Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).crashBeforeSync,
+	},
 }
 
 // loseUnsyncedEntries crashes the leader and two followers with entries that are written but not yet
 // durable, and so not acknowledged.
 func (s *scenarioRun) loseUnsyncedEntries() {
-	c, flooder := s.client(), s.client()
+	c := s.client()
+	flooder := s.client()
 	for round := range uint64(4) {
 		c.add(1, 1)
 		leader := s.awaitLeader()
@@ -42,8 +61,8 @@ func (s *scenarioRun) acknowledgeDurable() {
 	c.expect(1, 1)
 }
 
-// voteDurable leaves a candidate with one voter, whose disk is held. It repeats this, because the
-// voter may campaign first.
+// voteDurable crashes the leader, so that a candidate needs the vote of a server whose writes can't become durable. It
+// repeats the experiment, because that server may happen to campaign first.
 func (s *scenarioRun) voteDurable() {
 	c := s.client()
 	for range 4 {

@@ -1,6 +1,6 @@
 package contract
 
-// The clusters most scenarios need.
+// Most scenarios use one of these two clusters.
 var (
 	three = Setup{Servers: 3, Founders: 3}
 	five  = Setup{Servers: 5, Founders: 5}
@@ -9,18 +9,54 @@ var (
 // elections are the scenarios about leader election (§3.4, §4.2.3, §6.2, §9.6).
 var elections = []Scenario{
 	{Group: "elections", Name: "elects one leader", Setup: three, script: (*scenarioRun).electOneLeader},
-	{Group: "elections", Name: "a single server leads itself", Setup: Setup{Servers: 1, Founders: 1}, script: (*scenarioRun).electOneLeader},
-	{Group: "elections", Name: "keeps its leader as long as all is well", Setup: five, script: (*scenarioRun).keepLeader},
-	{Group: "elections", Name: "elects another leader when the first crashes", Setup: three, script: (*scenarioRun).replaceCrashedLeader},
-	{Group: "elections", Name: "elects another leader when the first is cut off", Setup: three, script: (*scenarioRun).replaceIsolatedLeader},
-	{Group: "elections", Name: "elects nobody without a majority", Setup: three, script: (*scenarioRun).noLeaderWithoutMajority},
-	{Group: "elections", Name: "elects nobody when split in equal halves", Setup: Setup{Servers: 4, Founders: 4}, script: (*scenarioRun).splitEvenly},
-	{Group: "elections", Name: "always has a leader while any three of seven are away", Setup: Setup{Servers: 7, Founders: 7}, script: (*scenarioRun).electManyTimes},
-	{Group: "elections", Name: "a server that comes back deposes nobody", Setup: three, script: (*scenarioRun).rejoinWithoutDisruption},
-	{Group: "elections", Name: "a server that does not hear the leader deposes nobody", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).followerMissesLeader},
-	{Group: "elections", Name: "a leader whom nobody answers steps down", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).leaderReceivesNothing},
-	{Group: "elections", Name: "a paused leader is replaced and comes back as a follower", Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).pausedLeader},
-	{Group: "elections", Name: "only a server with all that is committed is elected", Setup: five, script: (*scenarioRun).electOnlyUpToDate},
+	{
+		Group: "elections", Name: "a single server leads itself",
+		Setup: Setup{Servers: 1, Founders: 1}, script: (*scenarioRun).electOneLeader,
+	},
+	{
+		Group: "elections", Name: "keeps its leader as long as all is well",
+		Setup: five, script: (*scenarioRun).keepLeader,
+	},
+	{
+		Group: "elections", Name: "elects another leader when the first crashes",
+		Setup: three, script: (*scenarioRun).replaceCrashedLeader,
+	},
+	{
+		Group: "elections", Name: "elects another leader when the first is cut off",
+		Setup: three, script: (*scenarioRun).replaceIsolatedLeader,
+	},
+	{
+		Group: "elections", Name: "elects nobody without a majority",
+		Setup: three, script: (*scenarioRun).noLeaderWithoutMajority,
+	},
+	{
+		Group: "elections", Name: "elects nobody when split in equal halves",
+		Setup: Setup{Servers: 4, Founders: 4}, script: (*scenarioRun).splitEvenly,
+	},
+	{
+		Group: "elections", Name: "always has a leader while any three of seven are away",
+		Setup: Setup{Servers: 7, Founders: 7}, script: (*scenarioRun).electManyTimes,
+	},
+	{
+		Group: "elections", Name: "a server that comes back deposes nobody",
+		Setup: three, script: (*scenarioRun).rejoinWithoutDisruption,
+	},
+	{
+		Group: "elections", Name: "a server that does not hear the leader deposes nobody",
+		Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).followerMissesLeader,
+	},
+	{
+		Group: "elections", Name: "a leader whom nobody answers steps down",
+		Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).leaderReceivesNothing,
+	},
+	{
+		Group: "elections", Name: "a paused leader is replaced and comes back as a follower",
+		Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).pausedLeader,
+	},
+	{
+		Group: "elections", Name: "only a server with all that is committed is elected",
+		Setup: five, script: (*scenarioRun).electOnlyUpToDate,
+	},
 }
 
 func (s *scenarioRun) electOneLeader() {
@@ -145,8 +181,8 @@ func (s *scenarioRun) pausedLeader() {
 	c.expect(1, 2)
 }
 
-// electOnlyUpToDate repeatedly leaves three of five servers running. Those that lack committed
-// entries must not be elected.
+// electOnlyUpToDate repeatedly leaves three of five servers running, of which two lack committed entries. Neither of
+// those two may be elected.
 func (s *scenarioRun) electOnlyUpToDate() {
 	c := s.client()
 	for round := range 6 {
@@ -156,7 +192,7 @@ func (s *scenarioRun) electOnlyUpToDate() {
 		c.add(1, uint64(round+1))
 		s.crash(leader, s.others(append(lagging, leader)...)[0])
 		s.heal()
-		own := s.applied.highest + 1 // a new leader's own first entry comes after
+		own := s.applied.highest + 1 // a leader with all committed entries appends its first entry at this index or later
 		s.expectNever("a server leads that lacks what is committed", 6*ElectionTimeout, func() bool {
 			return s.leader(lagging...) != 0 && !s.logReaches(s.leader(lagging...), own)
 		})

@@ -14,7 +14,7 @@ func Example() {
 		if missing := scenario.Missing(runner); missing != "" {
 			fmt.Println("n/a:", scenario.Name, "because it lacks", missing)
 		} else if err := contract.Check(runner, &scenario); err != nil {
-			fmt.Println(err) // the whole story
+			fmt.Println(err) // the failure, and the steps that led to it
 		} else {
 			fmt.Println("holds:", scenario.Name)
 		}

@@ -12,7 +12,7 @@ type operation struct {
 	read     bool
 	mode     ReadMode
 	sent     bool
-	refused  bool // by every server it was sent to
+	refused  bool // every server to which the command was sent has refused it
 	done     bool
 	answer   answer
 	invoked  int
@@ -27,19 +27,22 @@ type history struct {
 
 func (h *history) invoke(o operation) *operation {
 	h.tick++
-	o.invoked, o.returned = h.tick, math.MaxInt
+	o.invoked = h.tick
+	o.returned = math.MaxInt
 	h.ops = append(h.ops, &o)
 	return &o
 }
 
 func (h *history) finish(o *operation, result answer) {
 	h.tick++
-	o.done, o.returned, o.answer = true, h.tick, result
+	o.done = true
+	o.returned = h.tick
+	o.answer = result
 }
 
-// linearizable reports whether the operations on one register are linearizable (Herlihy and Wing
-// 1990). It uses Wing and Gong's search with Lowe's memoization. Every operation must be known to
-// have taken effect; one without an answer may have done so at any time after its invocation.
+// linearizable reports whether the operations on one register are linearizable (Herlihy and Wing 1990). It uses Wing
+// and Gong's search with Lowe's memoization. Every operation must be known to have taken effect. An operation without
+// an answer may have taken effect at any time after its invocation.
 func linearizable(ops []*operation) bool {
 	s := linearizationSearch{ops: ops, taken: make([]byte, (len(ops)+7)/8), tried: map[string]bool{}}
 	return s.from(0, 0)
@@ -88,8 +91,8 @@ func (s *linearizationSearch) take(i, count int, value uint64) bool {
 	return s.from(count+1, value)
 }
 
-// candidates returns the remaining operations that were invoked before any remaining one
-// returned.
+// candidates returns the operations that may be linearized next: the remaining operations that were invoked before any
+// remaining operation returned.
 func (s *linearizationSearch) candidates() []int {
 	first := math.MaxInt
 	for i, a := range s.ops {
@@ -112,7 +115,8 @@ func (o *operation) apply(value uint64) (uint64, bool) {
 	if o.read {
 		return value, o.answer.value == value
 	}
-	next, refused := value, false
+	next := value
+	refused := false
 	switch o.command.opcode {
 	case write:
 		next = o.command.value

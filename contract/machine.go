@@ -19,7 +19,8 @@ const (
 func NewMachine() statemachine.Machine {
 	cell := session.CellBytes(register.ResponseBytes)
 	m := new(session.Machine)
-	m.Format(&session.Memory{Slots: make([]session.TableEntry, sessionsMax), Responses: make([]byte, sessionsMax*cell)}, new(register.Machine))
+	memory := session.Memory{Slots: make([]session.TableEntry, sessionsMax), Responses: make([]byte, sessionsMax*cell)}
+	m.Format(&memory, new(register.Machine))
 	return m
 }
 
@@ -27,9 +28,9 @@ func NewMachine() statemachine.Machine {
 type opcode uint8
 
 const (
-	write          opcode = iota // set it to value
-	add                          // add value to it
-	compareAndSwap               // set it to value if it is old
+	write          opcode = iota // set the register to value
+	add                          // add value to the register
+	compareAndSwap               // set the register to value if it holds old
 )
 
 // A commandID identifies a command. A retry uses the same ID.
@@ -63,7 +64,7 @@ func (c *command) encode() []byte {
 	return b[:session.PutCommand(b, c.session, c.sequence, length)]
 }
 
-// String shows the command.
+// String describes the command for failure reports.
 func (c *command) String() string {
 	name := fmt.Sprintf("command %d of session %d", c.sequence, c.session)
 	switch c.opcode {
@@ -80,11 +81,11 @@ func (c *command) String() string {
 // An answer is the register's value after a command or a read.
 type answer struct {
 	value   uint64
-	refused bool // a compareAndSwap met another value
+	refused bool // a compareAndSwap found another value than it expected
 }
 
-// parseResponse reads a machine's response to a command. It returns false if the
-// command did not take effect, now or before.
+// parseResponse parses the state machine's response to a command. It returns false if the session or the register
+// rejected the command. A retry of a command that has taken effect counts as a success.
 func parseResponse(response []byte) (answer, bool) {
 	status, _, body := session.ParseResponse(response)
 	if status != session.Done {

@@ -64,7 +64,8 @@ func (r Results) Compare(file string, update bool) error {
 	if err != nil {
 		return err
 	}
-	was, is := strings.Split(string(committed), "\n"), strings.Split(r.String(), "\n")
+	was := strings.Split(string(committed), "\n")
+	is := strings.Split(r.String(), "\n")
 	for i := range max(len(was), len(is)) {
 		if i < min(len(was), len(is)) && strings.HasPrefix(was[i], "version | ") && strings.HasPrefix(is[i], "version | ") {
 			continue
@@ -109,7 +110,8 @@ func Matrix(columns ...Results) string {
 	return b.String()
 }
 
-// cell is a scenario's cell in the column; the reason for an n/a becomes a note.
+// cell returns the text of a scenario's cell in this column. If the scenario is not applicable, it adds the reason to
+// the footnotes.
 func (r *Results) cell(name string, notes *[]string) string {
 	reason, missing := strings.CutPrefix(r.outcomes[name], notApplicable)
 	switch {

@@ -69,7 +69,8 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 	}
 }
 
-// Some of the runs need boards or Kubernetes, so nothing else would notice that they are from before a change of the core.
+// Some runs need boards or Kubernetes and are rarely repeated, so only this test notices that their results predate a
+// change of the core.
 func TestTheStoredResultsAreOfThisCore(t *testing.T) {
 	for _, name := range columns {
 		r, err := resultfile.Read(filepath.Join("results", name+".txt"))

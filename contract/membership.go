@@ -2,30 +2,87 @@ package contract
 
 import "slices"
 
-// threeAndSpares is a cluster of three with three more that wait to be added.
+// threeAndSpares is a cluster of three voters, and three more servers that wait to be added.
 var threeAndSpares = Setup{Servers: 6, Founders: 3}
 
-// membership is about changing the members (§4).
+// membership holds the scenarios about membership changes (§4).
 var membership = []Scenario{
-	{Group: "membership", Name: "a new server learns, and then votes", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership}, script: (*scenarioRun).addServer},
-	{Group: "membership", Name: "learners count for nothing and never lead", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).learnersDoNotCount},
-	{Group: "membership", Name: "a server that was not added takes no part", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership}, script: (*scenarioRun).nonMember},
-	{Group: "membership", Name: "who has not caught up can't become a voter", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, GuardedPromotion}, script: (*scenarioRun).promoteEarly},
-	{Group: "membership", Name: "a removed leader hands over", Setup: five, Needs: []Capability{Membership}, script: (*scenarioRun).removeLeader},
-	{Group: "membership", Name: "a removed server that does not know it disturbs nobody", Setup: Setup{Servers: 4, Founders: 4}, Needs: []Capability{Membership}, script: (*scenarioRun).removeIsolatedServer},
-	{Group: "membership", Name: "replaces all servers while clients write", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).replaceAll},
-	{Group: "membership", Name: "a change needs a majority of the old members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsOldMajority},
-	{Group: "membership", Name: "a change needs a majority of the new members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsNewMajority},
-	{Group: "membership", Name: "a joint majority of old members elects nobody alone", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).electInJointConfiguration},
-	{Group: "membership", Name: "one change at a time", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeTwice},
-	{Group: "membership", Name: "a change that its leader does not live to see ends one way or the other", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).crashInChange},
-	{Group: "membership", Name: "shrinks to one server and grows again", Setup: three, Needs: []Capability{Membership}, script: (*scenarioRun).shrink},
-	{Group: "membership", Name: "a new server catches up by snapshot", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).addBySnapshot},
-	{Group: "membership", Name: "the members survive crashes and snapshots", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).crashAfterChange},
-	{Group: "membership", Name: "a wiped server cannot vote", Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotVote},
-	{Group: "membership", Name: "a wiped server acknowledges nothing", Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotAcknowledge},
-	{Group: "membership", Name: "a wiped server is admitted again", Setup: three, Needs: []Capability{Wipes, Membership}, script: (*scenarioRun).admitAgain},
-	{Group: "membership", Name: "a server with an old disk cannot vote until it is admitted again", Setup: three, Needs: []Capability{OldDisks, Wipes, Membership}, script: (*scenarioRun).oldDiskCannotVote},
+	{
+		Group: "membership", Name: "a new server learns, and then votes",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership}, script: (*scenarioRun).addServer,
+	},
+	{
+		Group: "membership", Name: "learners count for nothing and never lead",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).learnersDoNotCount,
+	},
+	{
+		Group: "membership", Name: "a server that was not added takes no part",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership}, script: (*scenarioRun).nonMember,
+	},
+	{
+		Group: "membership", Name: "who has not caught up can't become a voter",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, GuardedPromotion}, script: (*scenarioRun).promoteEarly,
+	},
+	{
+		Group: "membership", Name: "a removed leader hands over",
+		Setup: five, Needs: []Capability{Membership}, script: (*scenarioRun).removeLeader,
+	},
+	{
+		Group: "membership", Name: "a removed server that does not know it disturbs nobody",
+		Setup: Setup{Servers: 4, Founders: 4}, Needs: []Capability{Membership}, script: (*scenarioRun).removeIsolatedServer,
+	},
+	{
+		Group: "membership", Name: "replaces all servers while clients write",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).replaceAll,
+	},
+	{
+		Group: "membership", Name: "a change needs a majority of the old members",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsOldMajority,
+	},
+	{
+		Group: "membership", Name: "a change needs a majority of the new members",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsNewMajority,
+	},
+	{
+		Group: "membership", Name: "a joint majority of old members elects nobody alone",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).electInJointConfiguration,
+	},
+	{
+		Group: "membership", Name: "one change at a time",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeTwice,
+	},
+	{
+		Group: "membership", Name: "a change that its leader does not live to see ends one way or the other",
+		Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).crashInChange,
+	},
+	{
+		Group: "membership", Name: "shrinks to one server and grows again",
+		Setup: three, Needs: []Capability{Membership}, script: (*scenarioRun).shrink,
+	},
+	{
+		Group: "membership", Name: "a new server catches up by snapshot",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).addBySnapshot,
+	},
+	{
+		Group: "membership", Name: "the members survive crashes and snapshots",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).crashAfterChange,
+	},
+	{
+		Group: "membership", Name: "a wiped server cannot vote",
+		Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotVote,
+	},
+	{
+		Group: "membership", Name: "a wiped server acknowledges nothing",
+		Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotAcknowledge,
+	},
+	{
+		Group: "membership", Name: "a wiped server is admitted again",
+		Setup: three, Needs: []Capability{Wipes, Membership}, script: (*scenarioRun).admitAgain,
+	},
+	{
+		Group: "membership", Name: "a server with an old disk cannot vote until it is admitted again",
+		Setup: three, Needs: []Capability{OldDisks, Wipes, Membership}, script: (*scenarioRun).oldDiskCannotVote,
+	},
 }
 
 func (s *scenarioRun) addServer() {
@@ -34,7 +91,7 @@ func (s *scenarioRun) addServer() {
 	s.admit(s.members(1, 2, 3), 4)
 	c.add(1, 1)
 	s.awaitApplied(4)
-	// It counts: with one of the others away and itself, three of four commit.
+	// Server 4 must count as a voter now: with another server isolated, a quorum of three needs it.
 	s.isolate(s.others(4, s.awaitLeader())[0])
 	c.add(1, 1)
 	c.expect(1, 3)
@@ -133,13 +190,13 @@ func (s *scenarioRun) replaceAll() {
 	c.expect(1, 4)
 }
 
-// enterJoint makes servers 4 to 6 caught-up learners, calls cut, and begins a change from servers
-// 1 to 3 to the leader and these three. It returns the leader.
+// enterJoint adds servers 4 to 6 as learners, and lets them catch up. It then calls cut, and begins a change of the
+// voters from servers 1 to 3 to the leader and servers 4 to 6. It returns the leader.
 func (s *scenarioRun) enterJoint(cut func(leader int)) int {
 	s.change(s.members(1, 2, 3), s.members(4, 5, 6))
 	s.awaitApplied(s.all()...)
 	leader := s.awaitLeader()
-	s.advanceTime(ElectionTimeout / 2) // so that the leader knows that they have caught up
+	s.advanceTime(ElectionTimeout / 2) // lets the leader find out that the learners have caught up
 	cut(leader)
 	reply := s.ask(leader, Request{Kind: Change, Voters: s.members(leader, 4, 5, 6)})
 	if reply.Outcome != Done {
@@ -188,8 +245,8 @@ func (s *scenarioRun) awaitSettled() {
 	})
 }
 
-// electInJointConfiguration leaves the old members alone with a joint configuration that they
-// all have.
+// electInJointConfiguration cuts the old voters off from the new voters, and gives all old voters the joint
+// configuration. The old voters alone must not elect a leader.
 func (s *scenarioRun) electInJointConfiguration() {
 	c := s.client()
 	leader := s.enterJoint(func(int) { s.partition([]int{1, 2, 3}) })
@@ -287,7 +344,8 @@ func (s *scenarioRun) commitAndWipe(c *client) (leader, behind, wiped int) {
 	c.add(1, 1)
 	s.awaitApplied(s.all()...)
 	leader = s.awaitLeader()
-	behind, wiped = s.others(leader)[0], s.others(leader)[1]
+	behind = s.others(leader)[0]
+	wiped = s.others(leader)[1]
 	s.isolate(behind)
 	c.add(1, 1)
 	s.wipe(wiped)
@@ -321,7 +379,7 @@ func (s *scenarioRun) wipedCannotAcknowledge() {
 	s.admitWiped(wiped)
 }
 
-// admitWiped replaces a wiped server's old incarnation by its new one.
+// admitWiped removes a wiped server's old incarnation, and adds its new incarnation as a learner and then as a voter.
 func (s *scenarioRun) admitWiped(wiped int) {
 	rest := s.members(s.others(wiped)...)
 	s.change(rest, s.members(wiped))

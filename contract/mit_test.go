@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
-// labs is as much of the packages of MIT's labs as mit_test.go.txt uses.
+// labs declares the parts of the packages of MIT's labs that mit_test.go.txt uses.
 var labs = map[string]string{
 	"6.5840/labgob": "package labgob\nfunc Register(any) {}",
 	"6.5840/labrpc": `package labrpc
@@ -35,7 +35,7 @@ type Persister struct{}
 func MakePersister() *Persister { return nil }
 func (p *Persister) Copy() *Persister { return p }
 func (*Persister) ReadSnapshot() []byte { return nil }`,
-	// What a student brings.
+	// A student's solution provides these declarations.
 	"6.5840/raft1": `package raft
 import ("6.5840/labrpc"; "6.5840/raftapi"; tester "6.5840/tester1")
 type Raft struct { raftapi.Raft }
@@ -43,11 +43,11 @@ func (*Raft) LastIndex() int { return 0 }
 func Make([]*labrpc.ClientEnd, int, *tester.Persister, chan raftapi.ApplyMsg) raftapi.Raft { return nil }`,
 }
 
-// A labImporter knows the labs' packages, and asks for all others.
+// A labImporter resolves the labs' packages itself, and delegates all other imports.
 type labImporter struct {
 	files  *token.FileSet
 	others types.ImporterFrom
-	known  map[string]*types.Package // a type is the same only in the same package
+	known  map[string]*types.Package // each package is checked once, because otherwise its types would not be identical
 }
 
 func (l labImporter) Import(path string) (*types.Package, error) {
@@ -79,7 +79,7 @@ func TestTheTestForMITsLabsFitsTheContractAndTheLabs(t *testing.T) {
 				Importer: labImporter{files, importer.ForCompiler(files, "source", nil).(types.ImporterFrom), map[string]*types.Package{}},
 				Error:    func(err error) { t.Error(err) },
 			}
-			_, _ = config.Check("raft_test", files, []*ast.File{file}, nil) // Error has all that is wrong
+			_, _ = config.Check("raft_test", files, []*ast.File{file}, nil) // the Error callback has already reported every error
 		})
 	}
 }

@@ -26,7 +26,8 @@ func (s *scenarioRun) oldDiskCannotVote() {
 	c := s.client()
 	c.add(1, 1)
 	leader := s.awaitLeader()
-	behind, old := s.others(leader)[0], s.others(leader)[1]
+	behind := s.others(leader)[0]
+	old := s.others(leader)[1]
 	s.awaitApplied(s.all()...)
 	s.crash(old)
 	putBack := s.copyDisk(old)

@@ -1,14 +1,32 @@
 package contract
 
-// persistence is about what survives crashes (§3.8).
+// persistence holds the scenarios about what must survive crashes (§3.8).
 var persistence = []Scenario{
 	{Group: "persistence", Name: "everything survives when all crash", Setup: three, script: (*scenarioRun).crashAll},
-	{Group: "persistence", Name: "what is committed survives crashes of everybody in turn", Setup: five, script: (*scenarioRun).crashInTurn},
-	{Group: "persistence", Name: "the leader crashes with every command", Setup: three, script: (*scenarioRun).crashLeaders},
-	{Group: "persistence", Name: "a follower that crashes again and again catches up", Setup: three, script: (*scenarioRun).crashFollower},
-	{Group: "persistence", Name: "terms and votes survive crashes in elections", Setup: three, script: (*scenarioRun).crashInElections},
-	{Group: "persistence", Name: "a rolling restart loses nothing", Setup: three, script: (*scenarioRun).rollingRestart},
-	{Group: "persistence", Name: "Figure 8: leaders crash before what they have is committed", Setup: five, script: (*scenarioRun).figure8Crashes},
+	{
+		Group: "persistence", Name: "what is committed survives crashes of everybody in turn",
+		Setup: five, script: (*scenarioRun).crashInTurn,
+	},
+	{
+		Group: "persistence", Name: "the leader crashes with every command",
+		Setup: three, script: (*scenarioRun).crashLeaders,
+	},
+	{
+		Group: "persistence", Name: "a follower that crashes again and again catches up",
+		Setup: three, script: (*scenarioRun).crashFollower,
+	},
+	{
+		Group: "persistence", Name: "terms and votes survive crashes in elections",
+		Setup: three, script: (*scenarioRun).crashInElections,
+	},
+	{
+		Group: "persistence", Name: "a rolling restart loses nothing",
+		Setup: three, script: (*scenarioRun).rollingRestart,
+	},
+	{
+		Group: "persistence", Name: "Figure 8: leaders crash before what they have is committed",
+		Setup: five, script: (*scenarioRun).figure8Crashes,
+	},
 }
 
 func (s *scenarioRun) crashAll() {

@@ -1,23 +1,51 @@
 package contract
 
-// reads are about what a client may see (§6.4).
+// reads are the scenarios about read consistency (§6.4).
 var reads = []Scenario{
 	{Group: "reads", Name: "a read sees what was written before it", Setup: three, script: (*scenarioRun).readWritten},
 	{Group: "reads", Name: "no stale read from an isolated leader", Setup: three, script: (*scenarioRun).readIsolated},
-	{Group: "reads", Name: "no stale read from a paused leader", Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).readPaused},
+	{
+		Group: "reads", Name: "no stale read from a paused leader",
+		Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).readPaused,
+	},
 	{Group: "reads", Name: "no stale read from a new leader", Setup: three, script: (*scenarioRun).readAtNewLeader},
-	{Group: "reads", Name: "a new leader answers no read before its term's first entry is committed", Setup: three, Needs: []Capability{UnsyncedData, Disturbances}, script: (*scenarioRun).readBeforeCommit},
-	{Group: "reads", Name: "a read at a follower sees what was written before it", Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowers},
-	{Group: "reads", Name: "no read at a follower without a leader", Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowerAlone},
-	{Group: "reads", Name: "a lease serves reads, and ends", Setup: three, Needs: []Capability{LeaseReads}, script: (*scenarioRun).readByLease},
-	{Group: "reads", Name: "a leader that hands over serves no more reads by lease", Setup: three, Needs: []Capability{LeaseReads, Transfers, OneWayCuts}, script: (*scenarioRun).readAfterTransfer},
-	{Group: "reads", Name: "a voter that restarts keeps to the lease it has granted", Setup: three, Needs: []Capability{LeaseReads}, script: (*scenarioRun).readAfterRestart},
-	{Group: "reads", Name: "a stale read is answered by anybody at any time", Setup: three, script: (*scenarioRun).readStale},
-	{Group: "reads", Name: "reads stay linearizable while leaders come and go", Setup: five, script: (*scenarioRun).readWhileElecting},
+	{
+		Group: "reads", Name: "a new leader answers no read before its term's first entry is committed",
+		Setup: three, Needs: []Capability{UnsyncedData, Disturbances}, script: (*scenarioRun).readBeforeCommit,
+	},
+	{
+		Group: "reads", Name: "a read at a follower sees what was written before it",
+		Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowers,
+	},
+	{
+		Group: "reads", Name: "no read at a follower without a leader",
+		Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowerAlone,
+	},
+	{
+		Group: "reads", Name: "a lease serves reads, and ends",
+		Setup: three, Needs: []Capability{LeaseReads}, script: (*scenarioRun).readByLease,
+	},
+	{
+		Group: "reads", Name: "a leader that hands over serves no more reads by lease",
+		Setup: three, Needs: []Capability{LeaseReads, Transfers, OneWayCuts}, script: (*scenarioRun).readAfterTransfer,
+	},
+	{
+		Group: "reads", Name: "a voter that restarts keeps to the lease it has granted",
+		Setup: three, Needs: []Capability{LeaseReads}, script: (*scenarioRun).readAfterRestart,
+	},
+	{
+		Group: "reads", Name: "a stale read is answered by anybody at any time",
+		Setup: three, script: (*scenarioRun).readStale,
+	},
+	{
+		Group: "reads", Name: "reads stay linearizable while leaders come and go",
+		Setup: five, script: (*scenarioRun).readWhileElecting,
+	},
 }
 
 func (s *scenarioRun) readWritten() {
-	c, other := s.client(), s.client()
+	c := s.client()
+	other := s.client()
 	for i := range uint64(10) {
 		c.write(1, i)
 		other.expect(1, i)
@@ -78,10 +106,11 @@ func (s *scenarioRun) readAtNewLeader() {
 	}
 }
 
-// readBeforeCommit elects a leader that does not know that the last entry is
-// committed, and can't commit: a read must not miss that entry.
+// readBeforeCommit elects a leader that does not know that the last entry is committed, and that can't commit an entry
+// of its own because the disks are held. A read at that leader must not miss the last entry.
 func (s *scenarioRun) readBeforeCommit() {
-	c, other := s.client(), s.client()
+	c := s.client()
+	other := s.client()
 	for i := range uint64(4) {
 		first := s.awaitLeader()
 		s.awaitApplied(s.all()...)
@@ -176,14 +205,14 @@ func (s *scenarioRun) readAfterTransfer() {
 	}
 }
 
-// readAfterRestart restarts the only voter behind a leader's lease, while another server waits
-// for its vote.
+// readAfterRestart restarts the only follower that supports a leader's lease, while a rival needs that follower's vote.
 func (s *scenarioRun) readAfterRestart() {
 	c := s.client()
 	for i := range uint64(16) {
 		c.write(1, 2*i+1)
 		first := s.awaitLeader()
-		voter, rival := s.others(first)[0], s.others(first)[1]
+		voter := s.others(first)[0]
+		rival := s.others(first)[1]
 		s.awaitApplied(s.all()...)
 		s.partition([]int{first, voter})
 		s.advanceTime(ElectionTimeout + s.randomSpan(ElectionTimeout))
@@ -228,7 +257,8 @@ func (s *scenarioRun) readStale() {
 }
 
 func (s *scenarioRun) readWhileElecting() {
-	writer, reader := s.client(), s.client()
+	writer := s.client()
+	reader := s.client()
 	var list []*pendingRead
 	for range 12 {
 		leader := s.awaitLeader()

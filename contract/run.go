@@ -51,8 +51,8 @@ type ScenarioError struct {
 }
 
 // Error returns the failure, the steps that led to it and the servers' status.
-func (f *ScenarioError) Error() string {
-	return fmt.Sprintf("%s: %s\n%s\n%s", f.Scenario, f.What, strings.Join(f.Story, "\n"), f.Servers)
+func (e *ScenarioError) Error() string {
+	return fmt.Sprintf("%s: %s\n%s\n%s", e.Scenario, e.What, strings.Join(e.Story, "\n"), e.Servers)
 }
 
 // Check runs one scenario on a new cluster, and closes the cluster. The implementation must have the capabilities that
@@ -107,8 +107,8 @@ type T[S any] interface {
 	Skipf(format string, arguments ...any)
 }
 
-// Run runs every scenario as a subtest and returns the outcomes. It skips, with the reason, those
-// that need a capability the implementation lacks.
+// Run runs every scenario as a subtest, and returns the outcomes. If a scenario needs a capability that the
+// implementation lacks, Run skips the scenario and gives the reason.
 //
 //	func TestMyRaftKeepsTheContract(t *testing.T) {
 //		contract.Run(t, myRunner{})

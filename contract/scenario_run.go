@@ -12,14 +12,14 @@ import (
 // Scenarios are written with its methods. A method that fails ends the scenario.
 type scenarioRun struct {
 	cluster   Cluster
-	copier    DiskCopier // nil if the runner is not one
+	copier    DiskCopier // nil if the runner does not implement DiskCopier
 	setup     Setup
-	random    *rand.Rand // seeded by the scenario's name, so the same for every implementation
+	random    *rand.Rand // seeded by the scenario's name, so that every implementation gets the same choices
 	now       Span
-	servers   []*serverView // by number, from 1
+	servers   []*serverView // indexed by server number; element 0 is unused
 	applied   appliedLog
 	history   history
-	leaders   map[uint64]Member // by term
+	leaders   map[uint64]Member // the leader that was seen in each term
 	steps     []string
 	disturbed bool
 }
@@ -31,9 +31,9 @@ type serverView struct {
 	diskHeld    bool
 	oldDisk     bool // an earlier copy was restored, so the server may stop
 	incarnation int
-	term        uint64 // since it was started
-	ledTerm     uint64 // the highest term it was seen to lead, which must survive crashes
-	commit      uint64 // since it was started
+	term        uint64 // the lowest term that the server may report from now on
+	ledTerm     uint64 // the highest term that the server was seen to lead, which must survive crashes
+	commit      uint64 // the highest commit index that the server has reported since it started
 	collected   uint64 // the last applied index that collectApplied has seen
 }
 
@@ -45,7 +45,7 @@ func (s *scenarioRun) fail(format string, arguments ...any) {
 	panic(failure{fmt.Sprintf(format, arguments...)})
 }
 
-// must ends the scenario if the environment could not do something.
+// must ends the scenario if an operation on the test environment has failed.
 func (s *scenarioRun) must(err error) {
 	if err != nil {
 		s.fail("%v", err)
@@ -68,7 +68,8 @@ func startRun(scenario *Scenario, r Runner) (*scenarioRun, error) {
 	fmt.Fprint(name, scenario.Name)
 	s := &scenarioRun{
 		cluster: cluster, setup: scenario.Setup, random: rand.New(rand.NewPCG(name.Sum64(), 0)),
-		servers: make([]*serverView, scenario.Setup.Servers+1), applied: appliedLog{entries: map[uint64]Applied{}}, leaders: map[uint64]Member{},
+		servers: make([]*serverView, scenario.Setup.Servers+1),
+		applied: appliedLog{entries: map[uint64]Applied{}}, leaders: map[uint64]Member{},
 	}
 	s.copier, _ = r.(DiskCopier)
 	for i := range s.servers {
@@ -77,7 +78,7 @@ func startRun(scenario *Scenario, r Runner) (*scenarioRun, error) {
 	return s, nil
 }
 
-// all lists the servers.
+// all returns the numbers of all servers.
 func (s *scenarioRun) all() []int {
 	list := make([]int, s.setup.Servers)
 	for i := range list {
@@ -86,7 +87,7 @@ func (s *scenarioRun) all() []int {
 	return list
 }
 
-// others lists all servers but some.
+// others returns the numbers of all servers except the given servers.
 func (s *scenarioRun) others(but ...int) []int {
 	return slices.DeleteFunc(s.all(), func(server int) bool { return slices.Contains(but, server) })
 }
@@ -114,7 +115,7 @@ func (s *scenarioRun) advanceTime(length Span) {
 	}
 }
 
-// await advances time until a condition holds.
+// await advances time until a condition holds, and fails the scenario if that takes longer than within.
 func (s *scenarioRun) await(what string, within Span, holds func() bool) {
 	for waited := Span(0); !holds(); waited++ {
 		if waited >= within {
@@ -143,11 +144,16 @@ func (s *scenarioRun) status(server int) (Status, bool) {
 }
 
 func (s *scenarioRun) crash(servers ...int) {
-	s.observe() // the crash erases its list of applied entries
+	s.observe() // collects the applied entries first, because a crash erases a server's list of them
 	for _, server := range servers {
 		s.must(s.cluster.Crash(server))
-		w := s.servers[server]
-		w.up, w.paused, w.diskHeld, w.term, w.commit, w.collected = false, false, false, w.ledTerm, 0, 0
+		view := s.servers[server]
+		view.up = false
+		view.paused = false
+		view.diskHeld = false
+		view.term = view.ledTerm
+		view.commit = 0
+		view.collected = 0
 	}
 	s.logf("crash %v", servers)
 }
@@ -168,7 +174,8 @@ func (s *scenarioRun) wipe(server int) {
 	s.must(s.cluster.Wipe(server))
 	s.servers[server].incarnation++
 	s.servers[server].oldDisk = false
-	s.servers[server].term, s.servers[server].ledTerm = 0, 0
+	s.servers[server].term = 0
+	s.servers[server].ledTerm = 0
 	s.logf("wipe %d", server)
 }
 
@@ -203,8 +210,10 @@ func (s *scenarioRun) releaseDisk(servers ...int) {
 func (s *scenarioRun) upgrade(server int) {
 	s.observe()
 	s.must(s.cluster.Upgrade(server))
-	w := s.servers[server]
-	w.term, w.commit, w.collected = w.ledTerm, 0, 0
+	view := s.servers[server]
+	view.term = view.ledTerm
+	view.commit = 0
+	view.collected = 0
 	s.logf("upgrade %d", server)
 }
 
@@ -236,7 +245,7 @@ func (s *scenarioRun) partition(groups ...[]int) {
 // isolate disconnects each given server from all others, and connects the rest.
 func (s *scenarioRun) isolate(servers ...int) { s.partition(s.others(servers...)) }
 
-// heal ends all cuts.
+// heal restores all links.
 func (s *scenarioRun) heal() { s.partition(s.all()) }
 
 func (s *scenarioRun) disturb(d Disturbance) {
@@ -248,13 +257,16 @@ func (s *scenarioRun) disturb(d Disturbance) {
 // leader returns the leader of the highest term among the given servers, or 0 if that term has
 // none.
 func (s *scenarioRun) leader(among ...int) int {
-	leader, term := 0, uint64(0)
+	leader := 0
+	term := uint64(0)
 	for _, server := range among {
 		if status, ok := s.status(server); ok && status.Term >= term {
 			if status.Role == Leader {
-				leader, term = server, status.Term
+				leader = server
+				term = status.Term
 			} else if status.Term > term {
-				leader, term = 0, status.Term
+				leader = 0
+				term = status.Term
 			}
 		}
 	}
@@ -305,7 +317,7 @@ func (s *scenarioRun) countFollowers(leader int, among []int) int {
 	return count
 }
 
-// term is the highest term of some servers.
+// term returns the highest term that any of the given servers reports.
 func (s *scenarioRun) term(among ...int) uint64 {
 	term := uint64(0)
 	for _, server := range among {
@@ -350,7 +362,7 @@ func (s *scenarioRun) change(voters, learners []Member) {
 	s.awaitMembers(voters, learners)
 }
 
-// awaitMembers waits until the leader's configuration is settled and is this one.
+// awaitMembers waits until the leader's configuration has the given members, is committed and is not joint.
 func (s *scenarioRun) awaitMembers(voters, learners []Member) {
 	s.await(fmt.Sprintf("%v vote and %v learn", voters, learners), 40*ElectionTimeout, func() bool {
 		status, ok := s.status(s.leader(s.all()...))
@@ -372,7 +384,7 @@ func (s *scenarioRun) admit(voters []Member, newcomers ...int) {
 // promote changes to the given voters, retrying until they have caught up.
 func (s *scenarioRun) promote(voters []Member) { s.change(voters, nil) }
 
-// compact has a server take a snapshot of all it has applied.
+// compact makes a server take a snapshot, and waits until its log is compacted up to its applied index.
 func (s *scenarioRun) compact(server int) {
 	before, ok := s.status(server)
 	if !ok {

@@ -2,11 +2,23 @@ package contract
 
 // sessions are the scenarios about client retries (§6.3).
 var sessions = []Scenario{
-	{Group: "sessions", Name: "exactly once across leader change", Setup: three, script: (*scenarioRun).onceAcrossLeaders},
-	{Group: "sessions", Name: "a command sent again has the answer it had", Setup: three, script: (*scenarioRun).sameAnswer},
-	{Group: "sessions", Name: "a command that comes late is not carried out", Setup: three, script: (*scenarioRun).lateCommand},
+	{
+		Group: "sessions", Name: "exactly once across leader change",
+		Setup: three, script: (*scenarioRun).onceAcrossLeaders,
+	},
+	{
+		Group: "sessions", Name: "a command sent again has the answer it had",
+		Setup: three, script: (*scenarioRun).sameAnswer,
+	},
+	{
+		Group: "sessions", Name: "a command that comes late is not carried out",
+		Setup: three, script: (*scenarioRun).lateCommand,
+	},
 	{Group: "sessions", Name: "one of many compare-and-swaps wins", Setup: three, script: (*scenarioRun).oneSwapWins},
-	{Group: "sessions", Name: "exactly once although clients ask everybody at once", Setup: five, script: (*scenarioRun).sendToBothLeaders},
+	{
+		Group: "sessions", Name: "exactly once although clients ask everybody at once",
+		Setup: five, script: (*scenarioRun).sendToBothLeaders,
+	},
 }
 
 func (s *scenarioRun) onceAcrossLeaders() {
@@ -39,7 +51,8 @@ func (p *pendingCommand) resend() bool {
 }
 
 func (s *scenarioRun) sameAnswer() {
-	c, other := s.client(), s.client()
+	c := s.client()
+	other := s.client()
 	o := c.newCommand(add, 1, 5, 0)
 	o.finish()
 	other.write(1, 100)

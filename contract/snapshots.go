@@ -1,16 +1,43 @@
 package contract
 
-// snapshots are about compaction and catching up by snapshot (§5).
+// snapshots are the scenarios about log compaction and about catching up from a snapshot (§5).
 var snapshots = []Scenario{
-	{Group: "snapshots", Name: "a compacted log goes on", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).compactAll},
-	{Group: "snapshots", Name: "a lagging server catches up by snapshot", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).catchUp},
-	{Group: "snapshots", Name: "a lagging server catches up by snapshot under loss", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).catchUpUnderLoss},
-	{Group: "snapshots", Name: "everything survives when all crash after compaction", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).crashAfterCompaction},
-	{Group: "snapshots", Name: "a new leader goes on with a snapshot that the old one began to send", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).changeLeaderWhileSending},
-	{Group: "snapshots", Name: "a server that crashes while it is sent a snapshot catches up", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).crashWhileReceiving},
-	{Group: "snapshots", Name: "a snapshot takes the place of a log that differs", Setup: five, Needs: []Capability{Snapshots}, script: (*scenarioRun).replaceLog},
-	{Group: "snapshots", Name: "sessions survive in snapshots", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).sessionsInSnapshots},
-	{Group: "snapshots", Name: "servers compact, crash and lag under load", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).compactUnderLoad},
+	{
+		Group: "snapshots", Name: "a compacted log goes on",
+		Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).compactAll,
+	},
+	{
+		Group: "snapshots", Name: "a lagging server catches up by snapshot",
+		Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).catchUp,
+	},
+	{
+		Group: "snapshots", Name: "a lagging server catches up by snapshot under loss",
+		Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).catchUpUnderLoss,
+	},
+	{
+		Group: "snapshots", Name: "everything survives when all crash after compaction",
+		Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).crashAfterCompaction,
+	},
+	{
+		Group: "snapshots", Name: "a new leader goes on with a snapshot that the old one began to send",
+		Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).changeLeaderWhileSending,
+	},
+	{
+		Group: "snapshots", Name: "a server that crashes while it is sent a snapshot catches up",
+		Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).crashWhileReceiving,
+	},
+	{
+		Group: "snapshots", Name: "a snapshot takes the place of a log that differs",
+		Setup: five, Needs: []Capability{Snapshots}, script: (*scenarioRun).replaceLog,
+	},
+	{
+		Group: "snapshots", Name: "sessions survive in snapshots",
+		Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).sessionsInSnapshots,
+	},
+	{
+		Group: "snapshots", Name: "servers compact, crash and lag under load",
+		Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).compactUnderLoad,
+	},
 }
 
 // fillAndCompact writes 0 to 9 to register 1, and compacts every server's log.
@@ -43,11 +70,12 @@ func (s *scenarioRun) isolateUntilCompacted(c *client, server int) {
 	}
 }
 
-// awaitSnapshot waits until a server has caught up, and checks that it was by
-// snapshot: its log begins after what it had.
+// awaitSnapshot waits until a server has caught up, and checks that it received a snapshot: its log must now begin
+// beyond had, which was its last index before.
 func (s *scenarioRun) awaitSnapshot(server int, had uint64) {
 	s.awaitApplied(server)
-	for waited := Span(0); ; waited++ { // a server may apply a snapshot before it is durable, and report it only then
+	// A server may apply a snapshot at once, but report the new first index only when the snapshot is durable.
+	for waited := Span(0); ; waited++ {
 		status, _ := s.status(server)
 		if status.First > had+1 {
 			return
@@ -124,7 +152,8 @@ func (s *scenarioRun) crashWhileReceiving() {
 
 // replaceLog gives a server entries that are never committed, which a snapshot then replaces.
 func (s *scenarioRun) replaceLog() {
-	c, flooder := s.client(), s.client()
+	c := s.client()
+	flooder := s.client()
 	first := s.awaitLeader()
 	s.awaitApplied(s.all()...)
 	before, _ := s.status(first)

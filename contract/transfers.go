@@ -2,11 +2,26 @@ package contract
 
 // transfers are the scenarios about leadership transfer (§3.10).
 var transfers = []Scenario{
-	{Group: "transfers", Name: "leadership goes where it is sent", Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferAround},
-	{Group: "transfers", Name: "leadership goes to a server that lags once it has caught up", Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToLagging},
-	{Group: "transfers", Name: "a transfer to a server that is down is given up", Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToDown},
-	{Group: "transfers", Name: "leadership is not handed to who is no voter", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToNonVoter},
-	{Group: "transfers", Name: "transfers lose no command", Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferUnderLoad},
+	{
+		Group: "transfers", Name: "leadership goes where it is sent",
+		Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferAround,
+	},
+	{
+		Group: "transfers", Name: "leadership goes to a server that lags once it has caught up",
+		Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToLagging,
+	},
+	{
+		Group: "transfers", Name: "a transfer to a server that is down is given up",
+		Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToDown,
+	},
+	{
+		Group: "transfers", Name: "leadership is not handed to who is no voter",
+		Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Transfers}, script: (*scenarioRun).transferToNonVoter,
+	},
+	{
+		Group: "transfers", Name: "transfers lose no command",
+		Setup: three, Needs: []Capability{Transfers}, script: (*scenarioRun).transferUnderLoad,
+	},
 }
 
 // transfer asks a leader to transfer leadership.

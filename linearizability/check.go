@@ -103,7 +103,8 @@ func Check[S comparable, I, O any](s *Specification[S, I, O], history []Operatio
 			report.Verdict = Violated
 			report.Sentence = s.blame(state, history[:length])
 		}
-		state, history = next, history[length:]
+		state = next
+		history = history[length:]
 	}
 	return report
 }
@@ -112,7 +113,7 @@ func Check[S comparable, I, O any](s *Specification[S, I, O], history []Operatio
 // state after it. A segment ends with an operation that overlaps no other and whose output
 // determines the state, so the rest can be searched separately.
 func (s *Specification[S, I, O]) nextSegment(history []Operation[I, O]) (int, S) {
-	returned := int64(math.MinInt64) // the last of all before
+	returned := int64(math.MinInt64) // the latest return time of all earlier operations
 	for i := range history {
 		o := &history[i]
 		alone := returned < o.Invoked && (i+1 == len(history) || o.Returned < history[i+1].Invoked)
@@ -129,21 +130,22 @@ func (s *Specification[S, I, O]) nextSegment(history []Operation[I, O]) (int, S)
 // segmentMin keeps segments long enough to amortize the setup of a search.
 const segmentMin = 64
 
-// search looks for an order of operations, from a state.
+// search looks for a linearization of a history that starts from the given state. It also returns the number of steps
+// taken.
 func (s *Specification[S, I, O]) search(state S, history []Operation[I, O]) (Verdict, int) {
 	if len(history) > OperationsMax {
 		return Undecided, 0
 	}
 	steps := 0
 	operations := make([]porcupine.Operation, len(history))
-	sets := false
+	needsSets := false
 	for i := range history {
 		o := &history[i]
 		operations[i] = porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Invoked, Return: o.Returned, Output: o}
-		sets = sets || o.Unknown && o.Returned != Open
+		needsSets = needsSets || (o.Unknown && o.Returned != Open)
 	}
 	model := s.model(state, &steps)
-	if sets {
+	if needsSets {
 		model = s.setModel(state, &steps)
 	}
 	holds := porcupine.CheckOperations(model, operations)
@@ -156,8 +158,9 @@ func (s *Specification[S, I, O]) search(state S, history []Operation[I, O]) (Ver
 	return Violated, steps
 }
 
-// model is for histories in which an operation of unknown output never returns: one
-// that had no effect comes after all others.
+// model returns the Porcupine model for histories in which no operation with an unknown output ever returns. The model
+// can assume that such an operation takes effect, because the search may place it after all others, where its effect is
+// not seen.
 func (s *Specification[S, I, O]) model(initial S, steps *int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return initial },
@@ -177,8 +180,8 @@ func (s *Specification[S, I, O]) model(initial S, steps *int) porcupine.Model {
 	}
 }
 
-// setModel is for histories in which an operation of unknown output has ended, with or without
-// effect. Its states are sets of possible states.
+// setModel returns the Porcupine model for histories in which an operation with an unknown output has ended. Such an
+// operation may or may not have taken effect, so each state of the model is a set of possible states.
 func (s *Specification[S, I, O]) setModel(initial S, steps *int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return []S{initial} },
@@ -203,11 +206,11 @@ func (s *Specification[S, I, O]) setModel(initial S, steps *int) porcupine.Model
 	}
 }
 
-// statesMax bounds a set of possible states. An operation of unknown output may double the set;
-// one that determines the state leaves one.
+// statesMax is the maximum size of a set of possible states. Each operation with an unknown output may double the set,
+// and an operation whose output determines the state reduces the set to one state.
 const statesMax = 256
 
-// stepSet is what an object may hold after an operation.
+// stepSet returns the states that are possible after an operation, given the states that were possible before it.
 func (s *Specification[S, I, O]) stepSet(before []S, o *Operation[I, O]) []S {
 	var set []S
 	add := func(state S) {
@@ -222,7 +225,9 @@ func (s *Specification[S, I, O]) stepSet(before []S, o *Operation[I, O]) []S {
 			}
 			continue
 		}
-		if o.Returned != Open { // one that stays open and has no effect comes after all others
+		// An operation that has ended may have had no effect. An open operation needs no such case, because the search
+		// can place it after all others.
+		if o.Returned != Open {
 			add(state)
 		}
 		add(s.Effect(state, o.Input))
@@ -230,8 +235,8 @@ func (s *Specification[S, I, O]) stepSet(before []S, o *Operation[I, O]) []S {
 	return set
 }
 
-// blame describes the first operation whose return makes the history non-linearizable. In each
-// prefix, operations that have not returned have an unknown output.
+// blame describes the first operation whose return makes the history non-linearizable. It does a binary search over
+// prefixes of the history, in which operations that have not yet returned have an unknown output.
 func (s *Specification[S, I, O]) blame(state S, history []Operation[I, O]) string {
 	byReturn := slices.Clone(history)
 	slices.SortFunc(byReturn, func(a, b Operation[I, O]) int { return cmp.Compare(a.Returned, b.Returned) })
@@ -240,7 +245,8 @@ func (s *Specification[S, I, O]) blame(state S, history []Operation[I, O]) strin
 		for i := range history {
 			if p := history[i]; p.Invoked < o.Returned {
 				if p.Returned > o.Returned {
-					p.Returned, p.Unknown = Open, true
+					p.Returned = Open
+					p.Unknown = true
 				}
 				prefix = append(prefix, p)
 			}

@@ -99,7 +99,7 @@ func TestALongHistoryIsCutWhereItsStateIsKnown(t *testing.T) {
 }
 
 func TestWhatTakesTooLongIsUndecidedAndNoPass(t *testing.T) {
-	// One write stays open for good, so that nothing can be cut.
+	// One write never returns, so the history can't be split into segments.
 	history := []operation{lost(write(0, linearizability.Open, 7))}
 	for i := range int64(linearizability.OperationsMax) {
 		history = append(history, read(2*i+1, 2*i+2, 0))
@@ -107,7 +107,7 @@ func TestWhatTakesTooLongIsUndecidedAndNoPass(t *testing.T) {
 	if got := linearizability.Check(&linearizability.Register, history); got.Verdict != linearizability.Undecided {
 		t.Errorf("too many operations: %+v", got)
 	}
-	// Twenty concurrent additions that no order explains have 2^20 orders of their own.
+	// To reject twenty concurrent additions, the search would have to try 2^20 subsets of them.
 	history = history[:0]
 	for i := range int64(20) {
 		history = append(history, operation{
@@ -121,8 +121,8 @@ func TestWhatTakesTooLongIsUndecidedAndNoPass(t *testing.T) {
 	}
 }
 
-// A clientLog makes a history of an object that is linearizable because the object is:
-// each operation takes effect at one moment while it is open.
+// A clientLog generates a linearizable history, by applying each operation to a real object at one moment between its
+// invocation and its return.
 func clientLog[I, O any](t *rapid.T, clients int, draw func(*rapid.T) I, perform func(I) O) []linearizability.Operation[I, O] {
 	type running struct {
 		linearizability.Operation[I, O]
@@ -193,7 +193,7 @@ func TestWhatTheRegisterMachineDoesIsLinearizable(t *testing.T) {
 		spoilt := slices.Clone(history)
 		for i := range spoilt {
 			if o := &spoilt[i]; !o.Unknown {
-				o.Output.Value += 1000 // no operation makes this of anything
+				o.Output.Value += 1000 // no order of the operations can produce this value
 				if got := linearizability.Check(&linearizability.Register, spoilt); got.Verdict != linearizability.Violated {
 					t.Fatalf("with operation %d spoilt: %+v of\n%+v", i, got, spoilt)
 				}

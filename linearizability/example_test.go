@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/linearizability"
 )
 
-// While a register is written a read may see what was there before. Afterwards it must not.
+// A read that overlaps a write may return the old value, but a read that begins after the write has returned must not.
 func Example() {
 	write := linearizability.RegisterInput{Kind: linearizability.Write, Value: 7}
 	read := linearizability.RegisterInput{Kind: linearizability.Read}

@@ -46,12 +46,13 @@ type KeyOperation = Operation[KeyInput, KeyOutput]
 type KeyState struct {
 	present bool
 	value   string
-	// The exact revision or, after a change with unknown output, an exclusive lower bound.
+	// revision is the key's exact revision, unless above is true. Then the last change had an unknown output, and the
+	// key's revision is only known to be greater.
 	revision uint64
 	above    bool
 }
 
-// mayHaveRevision reports whether the item may be of a revision. No item is of revision 0.
+// mayHaveRevision reports whether the key may have the given revision. Revision 0 means that the key does not exist.
 func (s *KeyState) mayHaveRevision(revision uint64) bool {
 	switch {
 	case !s.present:
@@ -62,10 +63,11 @@ func (s *KeyState) mayHaveRevision(revision uint64) bool {
 	return revision == s.revision
 }
 
-// withRevision pins the revision of what the key holds.
+// withRevision returns the state after a response has revealed the key's exact revision.
 func (s KeyState) withRevision(revision uint64) KeyState {
 	if s.present {
-		s.revision, s.above = revision, false
+		s.revision = revision
+		s.above = false
 	}
 	return s
 }

@@ -35,7 +35,7 @@ const (
 	Value Rule = "value"
 )
 
-// A command is known by its session and its number in it.
+// A command is identified by its session and its sequence number.
 type command struct{ session, sequence uint64 }
 
 type execution struct {
@@ -43,7 +43,7 @@ type execution struct {
 	output RegisterOutput
 }
 
-// A history is what a register held after each index that changed it.
+// A history lists a register's value after each command that was applied to it, in the order of the log.
 type history []struct{ index, value uint64 }
 
 // Reset prepares the witness for a new history with the given number of registers, which are numbered from 0 and
@@ -72,7 +72,8 @@ func (w *Witness) Told() uint64 { return w.observed }
 func (w *Witness) Executed(index, session, sequence uint64, register int, in RegisterInput, out RegisterOutput) (Rule, string) {
 	c := command{session, sequence}
 	if before, twice := w.executions[c]; twice {
-		return ExactlyOnce, fmt.Sprintf("command %d of session %d was carried out at %d and again at %d", sequence, session, before.index, index)
+		return ExactlyOnce, fmt.Sprintf("command %d of session %d was carried out at %d and again at %d",
+			sequence, session, before.index, index)
 	}
 	w.executions[c] = execution{index, out}
 	h := &w.registers[register]
@@ -109,7 +110,8 @@ func (w *Witness) Answered(floor, session, sequence uint64, out RegisterOutput) 
 // that later operations are not required to see what the read saw.
 func (w *Witness) Saw(floor, index uint64, register int, value uint64, stale bool) (Rule, string) {
 	if index < floor {
-		return RealTime, fmt.Sprintf("a read of register %d saw the state after %d, but %d had been told to a client before it was asked", register, index, floor)
+		return RealTime, fmt.Sprintf("a read of register %d saw the state after %d, but %d had been told to a client before it was asked",
+			register, index, floor)
 	}
 	h := w.registers[register]
 	at := len(h) - 1

@@ -12,13 +12,13 @@ func add(w *linearizability.Witness, index, session, sequence, value uint64) lin
 	return rule
 }
 
-// answered tells one of an answer to command 1 or another of session 1.
+// answered reports the response to a command of session 1 to the witness.
 func answered(w *linearizability.Witness, floor, sequence, value uint64) linearizability.Rule {
 	rule, _ := w.Answered(floor, 1, sequence, output{Value: value})
 	return rule
 }
 
-// saw tells one of a read.
+// saw reports a read to the witness.
 func saw(w *linearizability.Witness, floor, index uint64, register int, value uint64, stale bool) linearizability.Rule {
 	rule, _ := w.Saw(floor, index, register, value, stale)
 	return rule
