@@ -155,6 +155,21 @@ func TestATapeThatComesOutOtherwiseExitsWithOne(t *testing.T) {
 	}
 }
 
+func TestTheReplayOfAFixedFailureSaysThatTheInvariantHolds(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "fixed.tape")
+	tape := &trace.Tape{Core: raft.Fingerprint, Options: new(sim.OptionsFromSeed(1, 3)).Listed(), Rule: "own-term-commit"}
+	if err := cli.WriteFile(name, tape.Write); err != nil {
+		t.Fatal(err)
+	}
+	const want = "The recorded run broke own-term-commit. In this replay, all invariants held."
+	if code, out, _ := command(t, "replay "+name); code != cli.ExitFailed || !strings.Contains(out, want) {
+		t.Errorf("exit code %d, %q", code, out)
+	}
+	if _, out, _ := command(t, "replay --until 3 "+name); strings.Contains(out, want) {
+		t.Errorf("a replay that stopped early says %q", out)
+	}
+}
+
 // changeHash makes a tape end with another hash.
 func changeHash(t *testing.T, name string) {
 	t.Helper()

@@ -88,6 +88,7 @@ type ReplayResult struct {
 	Unspecified string  `json:"unspecified,omitempty"` // why it could not follow them further
 
 	withoutReads uint64 // of the specified events
+	recordedRule string // the invariant that a tape violated when it was recorded, if any
 }
 
 // A replayedServer is a server's state at the end of a replay.
@@ -187,6 +188,7 @@ func (c *ReplayCommand) replayTape(in io.Reader, out io.Writer, r *ReplayResult)
 	}
 	r.Core, r.Events, r.Halted, r.Files = t.Core, result.Events, result.Halted, outputs.names
 	r.Hash, r.Recorded = fmt.Sprintf("%016x", result.Hash), fmt.Sprintf("%016x", t.Hash)
+	r.recordedRule = t.Rule
 	r.Equal = result.Halted || result.Hash == t.Hash
 	r.Seconds = float64(result.Simulated) / 1e9
 	if f := result.Failure; f != nil {
@@ -321,6 +323,8 @@ func (r *ReplayResult) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "\nIt breaks %s:\n  %s\n", r.Rule, r.What)
 	} else if r.Rule != "" {
 		fmt.Fprintf(out, "\nIt breaks %s at %.6f s:\n  %s\n", r.Rule, r.Seconds, r.What)
+	} else if r.recordedRule != "" && !r.Halted {
+		fmt.Fprintf(out, "\nThe recorded run broke %s. In this replay, all invariants held.\n", r.recordedRule)
 	}
 	for _, name := range r.Files {
 		fmt.Fprintf(out, "\nWritten: %s\n", name)
