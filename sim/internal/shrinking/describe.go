@@ -1,6 +1,7 @@
 package shrinking
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,38 +9,71 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// storyMax bounds the lines of a story. A longer one loses its middle.
+// storyMax is the largest number of lines in a story. A longer story has its middle left out.
 const storyMax = 48
 
-// A storyWriter turns a trace into text, a line for each significant step.
+// A storyWriter turns a trace into a story, which has a line of text for each significant step.
 type storyWriter struct {
 	describer trace.Describer
-	lines     []string
-	step      uint64 // of the last line
+	lines     []storyLine // in the order of their steps
 	verdict   *trace.Event
+
+	// sentIn holds the step in which each message was sent, by the message's ID. It is nil for a run that was not
+	// shrunk, whose story is too long for such details.
+	sentIn map[uint64]uint64
 }
 
+// A storyLine describes one step.
+type storyLine struct {
+	step uint64
+	text string
+}
+
+// add adds the next event of the trace to the story.
 func (w *storyWriter) add(e *trace.Event) {
 	w.describer.Describe(e)
+	if e.Kind == trace.Send && w.sentIn != nil {
+		w.sentIn[e.Message.ID] = e.Step
+	}
+	if e.Kind == trace.Step && e.Message != nil && e.Story != "" {
+		w.mentionSend(e.Message)
+	}
+	last := len(w.lines) - 1
 	switch {
 	case e.Kind == trace.Verdict:
 		verdict := *e
 		w.verdict = &verdict
 	case e.Story == "":
-	case e.Step == w.step && len(w.lines) > 0:
-		w.lines[len(w.lines)-1] += "; " + e.Story
+	case last >= 0 && w.lines[last].step == e.Step:
+		w.lines[last].text += "; " + e.Story
 	default:
-		w.step = e.Step
-		w.lines = append(w.lines, fmt.Sprintf("%4d  %s", e.Step, e.Story))
+		w.lines = append(w.lines, storyLine{e.Step, e.Story})
 	}
 }
 
-// story returns the lines and the verdict.
+// mentionSend gives a line to the step that sent a significant message, unless that step already has a line. The
+// describer skips routine messages, but even a reply to a heartbeat can cause a commit.
+func (w *storyWriter) mentionSend(m *trace.Message) {
+	step, known := w.sentIn[m.ID]
+	if !known {
+		return
+	}
+	at, found := slices.BinarySearchFunc(w.lines, step, func(line storyLine, step uint64) int { return cmp.Compare(line.step, step) })
+	if !found {
+		text := fmt.Sprintf("server %d sends its %s to server %d", m.From, m.Kind, m.To)
+		w.lines = slices.Insert(w.lines, at, storyLine{step, text})
+	}
+}
+
+// story returns the lines and the verdict as text.
 func (w *storyWriter) story() string {
-	lines := w.lines
+	var lines []string
+	for _, line := range w.lines {
+		lines = append(lines, fmt.Sprintf("%4d  %s", line.step, line.text))
+	}
 	if len(lines) > storyMax {
-		left := len(lines) - storyMax
-		lines = slices.Concat(lines[:storyMax/4], []string{fmt.Sprintf("      … %d more …", left)}, lines[len(lines)-storyMax*3/4:])
+		omitted := fmt.Sprintf("      … %d more …", len(lines)-storyMax)
+		lines = slices.Concat(lines[:storyMax/4], []string{omitted}, lines[len(lines)-storyMax*3/4:])
 	}
 	text := strings.Join(lines, "\n") + "\n"
 	if w.verdict != nil {

@@ -56,7 +56,8 @@ func shrink(c context.Context, w *simulation.Simulation, failed *simulation.Resu
 		return nil, fmt.Errorf("seed %d is not deterministic: its hash was %016x, and is %016x when it is run again",
 			failed.Seed, failed.Hash, again.Hash)
 	}
-	actions, drawn := w.Recorder.Actions, w.Recorder.Heal
+	actions := w.Recorder.Actions
+	drawn := w.Recorder.Heal
 	w.Recorder = nil
 	whole := again.Tape()
 	whole.Choices = slices.Clone(w.Decisions.Choices)
@@ -86,15 +87,16 @@ func (s *ShrunkFailure) Tape() *trace.Tape {
 
 // writeStory reruns the failure to fill in Story.
 func (s *ShrunkFailure) writeStory() {
-	var t storyWriter
+	var writer storyWriter
 	var w simulation.Simulation
-	w.Emit = t.add
+	w.Emit = writer.add
 	if len(s.Actions) > 0 {
+		writer.sentIn = map[uint64]uint64{}
 		w.Perform(options.Internal(&s.Options), s.Actions)
 	} else {
 		w.Run(s.Seed, options.Internal(&s.Options), decisions.Random(s.Seed))
 	}
-	s.Story = t.story()
+	s.Story = writer.story()
 }
 
 // A shrinker tries ever shorter lists of actions.
@@ -118,7 +120,11 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	if f == nil || f.Kind() != s.failureKind {
 		return false
 	}
-	s.Options, s.Actions, s.Failure, s.Hash, s.Steps = o.Released(), taken, *f, s.simulation.Hash, len(taken)-1
+	s.Options = o.Released()
+	s.Actions = taken
+	s.Failure = *f
+	s.Hash = s.simulation.Hash
+	s.Steps = len(taken) - 1
 	s.sent = append(s.sent[:0], s.simulation.Sent...)
 	return true
 }
@@ -127,7 +133,8 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 // end of the faults followed by a heal action with the choices in drawn.
 func (s *shrinker) findInitial(actions []trace.Action, drawn []uint64) bool {
 	o := *options.Internal(&s.Options)
-	o.ScanStores, o.CollectStates = false, false
+	o.ScanStores = false
+	o.CollectStates = false
 	if s.try(&o, actions) || s.try(&o, append(slices.Clip(actions), trace.Action{Kind: simulation.CheckAction})) {
 		return true
 	}
@@ -286,15 +293,18 @@ func (s *shrinker) trySubset(nodes uint8, kept uint32) bool {
 	}
 	var renumbered []trace.Action
 	for _, a := range s.Actions {
-		server, from := renumber(a.Server), renumber(a.From)
+		server := renumber(a.Server)
+		from := renumber(a.From)
 		if server == 0 && a.Server != 0 || from == 0 && a.From != 0 {
 			continue
 		}
-		a.Server, a.From = server, from
+		a.Server = server
+		a.From = from
 		renumbered = append(renumbered, a)
 	}
 	o := *options.Internal(&s.Options)
-	o.Nodes, o.Spares = nodes, 0
+	o.Nodes = nodes
+	o.Spares = 0
 	return s.try(&o, renumbered)
 }
 
@@ -358,43 +368,111 @@ func (s *shrinker) tryChoices(i int, choices []uint64) {
 func (s *shrinker) simplifyOptions() {
 	for _, plainer := range [...]func(o *options.Options){
 		func(o *options.Options) { o.Spares = 0 },
-		func(o *options.Options) { o.Store, o.DiskDelayMin, o.DiskDelayMax = options.BlockStore, 0, 0 },
+		func(o *options.Options) {
+			o.Store = options.BlockStore
+			o.DiskDelayMin = 0
+			o.DiskDelayMax = 0
+		},
 		func(o *options.Options) { o.LeaseReads = false },
-		func(o *options.Options) { o.HintOnCrash, o.FalseHints, o.StartsWithoutLeases = 0, 0, 0 },
+		func(o *options.Options) {
+			o.HintOnCrash = 0
+			o.FalseHints = 0
+			o.StartsWithoutLeases = 0
+		},
 		func(o *options.Options) { o.HintAtSilence = false },
 		func(o *options.Options) { o.ShorterTimeouts = 0 },
 		func(o *options.Options) {
-			o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.ClocksStopInPause = 0, 0, 0, 0
+			o.ClockErrorPPM = 0
+			o.ClockExcessPPM = 0
+			o.ClockSlewPPM = 0
+			o.ClocksStopInPause = 0
 		},
 		func(o *options.Options) {
-			o.Loss, o.Duplication, o.Corruption, o.UndetectedCorruption, o.LongDelays = 0, 0, 0, 0, 0
-		},
-		func(o *options.Options) { o.LinkCapacity, o.InOrder = 0, false },
-		func(o *options.Options) {
-			o.Partitions, o.OneWay, o.OneWayLeaderCuts, o.FlappingLinks, o.LinkStalls = 0, 0, 0, 0, 0
-		},
-		func(o *options.Options) {
-			o.StaggeredStalls, o.MessageFilters, o.IdlePeriods, o.FaultOnEvent = 0, 0, 0, 0
+			o.Loss = 0
+			o.Duplication = 0
+			o.Corruption = 0
+			o.UndetectedCorruption = 0
+			o.LongDelays = 0
 		},
 		func(o *options.Options) {
-			o.CrashInStep, o.CrashOnElected, o.RestartOnVote, o.QuickRestarts = 0, 0, 0, 0
+			o.LinkCapacity = 0
+			o.InOrder = false
 		},
 		func(o *options.Options) {
-			o.Crashes, o.Pauses, o.SlowNodes, o.ClockDrifts, o.ClockJumps = 0, 0, 0, 0, 0
-		},
-		func(o *options.Options) { o.DiskFailures, o.HungDisks, o.Wipes, o.EntryCorruptions = 0, 0, 0, 0 },
-		func(o *options.Options) { o.HealQuorumOnly, o.UnsurvivableDamage = 0, false },
-		func(o *options.Options) { o.PowerFailures, o.PowerFailureOnAnswer = 0, 0 },
-		func(o *options.Options) {
-			o.FailedSyncs, o.FailedWrites, o.FullDisks, o.SlowDisks, o.MisdirectedWrites = 0, 0, 0, 0, 0
+			o.Partitions = 0
+			o.OneWay = 0
+			o.OneWayLeaderCuts = 0
+			o.FlappingLinks = 0
+			o.LinkStalls = 0
 		},
 		func(o *options.Options) {
-			o.TransientCorruption, o.MetadataCorruptions, o.LostSectors, o.TornSectors, o.GarbageSectors = 0, 0, false, false, false
+			o.StaggeredStalls = 0
+			o.MessageFilters = 0
+			o.IdlePeriods = 0
+			o.FaultOnEvent = 0
 		},
-		func(o *options.Options) { o.ReadAtNewLeader, o.ReadAtDeposedLeader, o.Reads = 0, 0, 0 },
-		func(o *options.Options) { o.Changes, o.Transfers, o.AbortedTransfers, o.Compactions = 0, 0, 0, 0 },
-		func(o *options.Options) { o.GiveUps, o.LostResponses, o.LateRequests, o.HotRegisters = 0, 0, 0, 0 },
-		func(o *options.Options) { o.ApplyDelay, o.SnapshotBytes = 0, 0 },
+		func(o *options.Options) {
+			o.CrashInStep = 0
+			o.CrashOnElected = 0
+			o.RestartOnVote = 0
+			o.QuickRestarts = 0
+		},
+		func(o *options.Options) {
+			o.Crashes = 0
+			o.Pauses = 0
+			o.SlowNodes = 0
+			o.ClockDrifts = 0
+			o.ClockJumps = 0
+		},
+		func(o *options.Options) {
+			o.DiskFailures = 0
+			o.HungDisks = 0
+			o.Wipes = 0
+			o.EntryCorruptions = 0
+		},
+		func(o *options.Options) {
+			o.HealQuorumOnly = 0
+			o.UnsurvivableDamage = false
+		},
+		func(o *options.Options) {
+			o.PowerFailures = 0
+			o.PowerFailureOnAnswer = 0
+		},
+		func(o *options.Options) {
+			o.FailedSyncs = 0
+			o.FailedWrites = 0
+			o.FullDisks = 0
+			o.SlowDisks = 0
+			o.MisdirectedWrites = 0
+		},
+		func(o *options.Options) {
+			o.TransientCorruption = 0
+			o.MetadataCorruptions = 0
+			o.LostSectors = false
+			o.TornSectors = false
+			o.GarbageSectors = false
+		},
+		func(o *options.Options) {
+			o.ReadAtNewLeader = 0
+			o.ReadAtDeposedLeader = 0
+			o.Reads = 0
+		},
+		func(o *options.Options) {
+			o.Changes = 0
+			o.Transfers = 0
+			o.AbortedTransfers = 0
+			o.Compactions = 0
+		},
+		func(o *options.Options) {
+			o.GiveUps = 0
+			o.LostResponses = 0
+			o.LateRequests = 0
+			o.HotRegisters = 0
+		},
+		func(o *options.Options) {
+			o.ApplyDelay = 0
+			o.SnapshotBytes = 0
+		},
 		func(o *options.Options) { o.Clients = 1 },
 		func(o *options.Options) { o.BatchMax = 1 },
 		func(o *options.Options) { o.Spec = false },
