@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/sim"
 )
@@ -58,8 +59,10 @@ func (e *RuleError) Error() string {
 	return text
 }
 
+// rules are the invariants that a state machine or its test can violate. All other invariants are those of Raft.
 var rules = []string{
-	panicRule, replicaRule, snapshotRule, queryRule, sizeRule, upgradeRule, workloadRule, checkRule, judgeRule, historyRule, repetitionRule, vacuityRule, transactionRule, abilitiesRule,
+	panicRule, replicaRule, snapshotRule, queryRule, sizeRule, upgradeRule, workloadRule,
+	checkRule, judgeRule, historyRule, repetitionRule, vacuityRule, transactionRule, abilitiesRule,
 }
 
 // simplifyFailure reproduces a failing seed in as simple a cluster as possible.
@@ -68,7 +71,8 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 	shown := s.try(seed)
 	e := &RuleError{Seed: seed}
 	if shown.Failure == nil {
-		e.Rule, e.What = repetitionRule, "the seed violated an invariant, but none when it was run again: does "+
+		e.Rule = repetitionRule
+		e.What = "the seed violated an invariant, but none when it was run again: does " +
 			"anything depend on a clock, on randomness or the order of a map?"
 		return e
 	}
@@ -80,7 +84,8 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 			continue
 		}
 		if r := s.run(seed, &tried); r.Failure != nil && r.Failure.Rule == rule {
-			options, shown = tried, r
+			options = tried
+			shown = r
 		}
 	}
 	for other := range uint64(othersMax) {
@@ -88,7 +93,10 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 			shown = r
 		}
 	}
-	e.Rule, e.What, e.Setting, e.Story = rule, shown.Failure.What, describeCluster(&options), shown.story
+	e.Rule = rule
+	e.What = shown.Failure.What
+	e.Setting = describeCluster(&options)
+	e.Story = shown.story
 	return e
 }
 
@@ -96,7 +104,7 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 // commands.
 const othersMax = 50
 
-// reductions each simplify one aspect of a run.
+// reductions each simplify one aspect of a run. simplifyFailure keeps a reduction if the run still fails in the same way.
 var reductions = func() []func(*sim.Options) {
 	list := []func(*sim.Options){
 		// The first reduction switches off all faults at once.
@@ -105,7 +113,11 @@ var reductions = func() []func(*sim.Options) {
 				fault(o, name).SetZero()
 			}
 		},
-		func(o *sim.Options) { o.Nodes, o.Spares = min(o.Nodes, 3), 0; o.Changes = 0 },
+		func(o *sim.Options) {
+			o.Nodes = min(o.Nodes, 3)
+			o.Spares = 0
+			o.Changes = 0
+		},
 		func(o *sim.Options) { o.Nodes = min(o.Nodes, 3) },
 		func(o *sim.Options) { o.Clients = 1 },
 		func(o *sim.Options) { o.Clients = min(o.Clients, 2) },
@@ -116,21 +128,24 @@ var reductions = func() []func(*sim.Options) {
 	return list
 }()
 
-// faults names the fields of [sim.Options] that can be switched off, beginning with the least likely cause of a
-// failure.
+// faults lists the options that can be switched off, beginning with the least likely cause of a failure. It uses the
+// clear names that reports print.
 var faults = []string{
-	"FrozenCore", "Garbling", "Corruption", "Tail", "LinkCapacity", "Duplication", "Loss", "ApplyDelay",
-	"UnfitClocks", "ClockExcessPPM", "Drifts", "Jumps", "SlowNodes", "Pauses", "Lulls",
+	"HealQuorumOnly", "UndetectedCorruption", "Corruption", "LongDelays", "LinkCapacity", "Duplication", "Loss", "ApplyDelay",
+	"ClocksStopInPause", "ClockExcessPPM", "ClockDrifts", "ClockJumps", "SlowNodes", "Pauses", "IdlePeriods",
 	"StartsWithoutLeases", "HintOnCrash", "FalseHints", "HintAtSilence", "ShorterTimeouts",
-	"Filters", "Swizzles", "Flaps", "Clogs", "Deafnesses", "OneWay", "Partitions",
-	"OutageOnAnswer", "Outages", "RestartOnVote", "CrashOnElected", "FaultOnEvent", "QuickRestarts", "CrashInStep",
-	"BeyondAtlas", "GarbageSectors", "TornSectors", "LostSectors", "Decay", "StaleReads", "StraySectors", "FullDisks", "SlowDisks", "FailedWrites", "FailedSyncs",
-	"Rot", "HungDisks", "DiskFailures", "Wipes", "Crashes",
-	"Abortions", "Transfers", "ReadElected", "ReadDeposed", "LateRequests", "LostResponses", "GiveUps", "Compactions",
+	"MessageFilters", "StaggeredStalls", "FlappingLinks", "LinkStalls", "OneWayLeaderCuts", "OneWay", "Partitions",
+	"PowerFailureOnAnswer", "PowerFailures", "RestartOnVote", "CrashOnElected", "FaultOnEvent", "QuickRestarts", "CrashInStep",
+	"UnsurvivableDamage", "GarbageSectors", "TornSectors", "LostSectors", "MetadataCorruptions", "TransientCorruption",
+	"MisdirectedWrites", "FullDisks", "SlowDisks", "FailedWrites", "FailedSyncs",
+	"EntryCorruptions", "HungDisks", "DiskFailures", "Wipes", "Crashes",
+	"AbortedTransfers", "Transfers", "ReadAtNewLeader", "ReadAtDeposedLeader",
+	"LateRequests", "LostResponses", "GiveUps", "Compactions",
 }
 
+// fault returns the field of o that holds the option with the given clear name.
 func fault(o *sim.Options, name string) reflect.Value {
-	return reflect.ValueOf(o).Elem().FieldByName(name)
+	return reflect.ValueOf(o).Elem().FieldByName(simnames.Released(name))
 }
 
 // describeCluster describes a cluster's size and enabled faults.

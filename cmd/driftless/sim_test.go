@@ -78,7 +78,7 @@ func TestTheSummaryOfASweepIsShortAndRepeatable(t *testing.T) {
 
 func TestVerboseAddsTheCountersUnderPlainNames(t *testing.T) {
 	_, got, _ := command(t, "sim --seeds 1-3 --verbose")
-	for _, want := range []string{"staggered stalls", "faulty disk reads", "rare events occurred", "a CPU second"} {
+	for _, want := range []string{"HealQuorumOnly=", "staggered stalls", "faulty disk reads", "rare events occurred", "a CPU second"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got\n%s\nwant %q in it", got, want)
 		}

@@ -5,18 +5,20 @@ import (
 	"reflect"
 	"strconv"
 
+	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Listed are the options that are not zero, by name, as recordings keep them.
+// Listed returns the kind of store and all options that are not zero, under the released names that recordings use.
 func (o *Options) Listed() []trace.Option {
 	var list []trace.Option
 	value := reflect.ValueOf(o).Elem()
 	for i := range value.NumField() {
 		if field := value.Field(i); !field.IsZero() || field.Type() == reflect.TypeFor[StoreKind]() {
-			list = append(list, trace.Option{Name: releasedName(new(value.Type().Field(i))), Value: fmt.Sprint(field.Interface())})
+			name := simnames.Released(value.Type().Field(i).Name)
+			list = append(list, trace.Option{Name: name, Value: fmt.Sprint(field.Interface())})
 		}
 	}
 	return list
@@ -39,7 +41,7 @@ func Parse(list []trace.Option) (o Options, err error) {
 	return o, o.check()
 }
 
-// set gives a field a value, and returns false if it is none.
+// set parses text into a field. It returns false if the text is not a valid value for the field.
 func set(field reflect.Value, text string) bool {
 	if field.Type() == reflect.TypeFor[StoreKind]() {
 		for kind := range storeKinds {
@@ -52,8 +54,8 @@ func set(field reflect.Value, text string) bool {
 	}
 	switch field.Kind() {
 	case reflect.Bool:
-		truth, err := strconv.ParseBool(text)
-		field.SetBool(truth)
+		enabled, err := strconv.ParseBool(text)
+		field.SetBool(enabled)
 		return err == nil
 	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		n, err := strconv.ParseUint(text, 10, field.Type().Bits())
@@ -64,13 +66,13 @@ func set(field reflect.Value, text string) bool {
 	}
 }
 
-// check refuses options that would take all memory or never end. They come from a
-// file; what else is wrong with them shows when a run begins with them.
+// check refuses options with which a run would exhaust the memory or never end, because options from a file can have
+// any value. Other invalid options are detected when the run begins.
 func (o *Options) check() error {
-	const latest = 1 << 50 // nanoseconds: 13 days, and sums of a few are still times
+	const longest = 1 << 50 // 13 days in nanoseconds, so that a sum of several durations can't overflow
 	for _, limit := range [...]struct {
-		name               string
-		value, least, most uint64
+		name                   string
+		value, lowest, highest uint64
 	}{
 		{"Nodes", uint64(o.Nodes), 1, raft.MaxMembers},
 		{"Nodes and Spares", uint64(o.Nodes) + uint64(o.Spares), 1, ServersMax},
@@ -80,15 +82,15 @@ func (o *Options) check() error {
 		{"Heartbeat", o.Heartbeat, max(Millisecond/10, o.ElectionTimeout/1000), o.ElectionTimeout},
 		{"SafetyPhase", o.FaultPhase, 0, 10_000 * o.ElectionTimeout},
 		{"FaultLength", o.FaultLength, 0, 1000 * o.ElectionTimeout},
-		{"FaultEvery", o.FaultEvery, o.ElectionTimeout / 1000, latest},
-		{"ClientEvery", o.ClientEvery, o.ElectionTimeout / 1000, latest},
-		{"OperatorEvery", o.OperatorEvery, o.ElectionTimeout / 1000, latest},
-		{"Patience", o.RequestTimeout, 0, latest},
-		{"DelayMin", o.DelayMin, 0, latest},
-		{"DelayMax", o.DelayMax, 0, latest},
-		{"DiskDelayMin", o.DiskDelayMin, 0, latest},
-		{"DiskDelayMax", o.DiskDelayMax, 0, latest},
-		{"ApplyDelay", o.ApplyDelay, 0, latest},
+		{"FaultEvery", o.FaultEvery, o.ElectionTimeout / 1000, longest},
+		{"ClientEvery", o.ClientEvery, o.ElectionTimeout / 1000, longest},
+		{"OperatorEvery", o.OperatorEvery, o.ElectionTimeout / 1000, longest},
+		{"Patience", o.RequestTimeout, 0, longest},
+		{"DelayMin", o.DelayMin, 0, longest},
+		{"DelayMax", o.DelayMax, 0, longest},
+		{"DiskDelayMin", o.DiskDelayMin, 0, longest},
+		{"DiskDelayMax", o.DiskDelayMax, 0, longest},
+		{"ApplyDelay", o.ApplyDelay, 0, longest},
 		{"StoreEntries", uint64(o.StoreEntries), StoreBlocks, 1 << 16},
 		{"StoreBytes", uint64(o.StoreBytes), StoreBlocks, 1 << 24},
 		{"SnapshotBytes", uint64(o.SnapshotBytes), 0, 1 << 20},
@@ -99,8 +101,8 @@ func (o *Options) check() error {
 		{"ClockErrorPPM and ClockExcessPPM", uint64(o.ClockErrorPPM) + uint64(o.ClockExcessPPM), 0, decisions.Million - 1},
 		{"ClockSlewPPM and ClockExcessPPM", uint64(o.ClockSlewPPM) + uint64(o.ClockExcessPPM), 0, decisions.Million - 1},
 	} {
-		if limit.value < limit.least || limit.value > limit.most {
-			return fmt.Errorf("the tape has %s=%d, which must be from %d to %d", limit.name, limit.value, limit.least, limit.most)
+		if limit.value < limit.lowest || limit.value > limit.highest {
+			return fmt.Errorf("the tape has %s=%d, which must be from %d to %d", limit.name, limit.value, limit.lowest, limit.highest)
 		}
 	}
 	return nil

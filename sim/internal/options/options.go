@@ -7,22 +7,22 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// ClocksWithinBound reports whether all clocks keep the bound that leases rely on. If not, a
-// read by lease is no better than a stale one (§6.4.1).
+// ClocksWithinBound reports whether all clocks stay within the bound on drift that leases rely on. Otherwise, a lease
+// read guarantees no more than a stale read does (§6.4.1).
 func (o *Options) ClocksWithinBound() bool { return o.ClockExcessPPM == 0 && o.ClockJumps == 0 }
 
-// A StoreKind is one of the stores the nodes of a run keep their logs in.
+// A StoreKind is a kind of log storage that the nodes of a run can use.
 type StoreKind uint8
 
 // The kinds of stores.
 const (
-	// BlockStore is synchronous and made of erase blocks.
+	// BlockStore is synchronous storage in memory, which frees its space in whole blocks.
 	BlockStore StoreKind = iota
-	// QueueStore is asynchronous: writes become durable later, in any order.
+	// QueueStore is asynchronous storage in memory, whose writes complete later and in any order.
 	QueueStore
-	// LogStore is the log engine that servers run on, storage/wal, on a simulated disk.
+	// LogStore is the servers' write-ahead log, storage/wal, on a simulated disk.
 	LogStore
-	// FlashStore is the log engine that boards run on, storage/nor, on a simulated flash.
+	// FlashStore is the boards' log, storage/nor, on simulated flash.
 	FlashStore
 	storeKinds
 )
@@ -42,151 +42,164 @@ func (k StoreKind) String() string {
 	return "unknown store"
 }
 
-// Options configure a run. Times are in nanoseconds, chances in parts per million. A chance or a
-// time of zero disables the feature. A tag holds the name that package sim, recordings and reports use.
-// After adding an option, run go generate.
+// Options configure a run. Times are in nanoseconds, and chances are in parts per million. A chance, a weight or a time
+// of zero disables its feature.
+//
+// Some options have another name in package sim, in recordings and in JSON: package internal/simnames lists those
+// names. After adding an option, run go generate.
 type Options struct {
-	Nodes  uint8 // initial members
-	Spares uint8 // servers that may be added later
-	Store  StoreKind
-	Spec   bool // follow the run with package spec, too; changes nothing else
-	// Lemmas: with Spec, also evaluate the lemmas of its proof; changes nothing else.
-	Lemmas bool
-	// CheckHistories: check clients' histories, by witness and by search; changes nothing else.
-	CheckHistories bool `released:"Histories"`
-	// ScanStores: after one event of a hundred, read all stores and check what they hold;
-	// changes nothing else.
-	ScanStores bool `released:"Scans"`
-	// CollectStates: list the abstract states for sim.StateCoverage; changes nothing else.
-	CollectStates bool `released:"States"`
-	// BlackBoxOnly: check only what users can see: responses, the state machines' contents, and
-	// progress. Invariants may be broken.
-	BlackBoxOnly bool `released:"Outcomes"`
-	// Interactive: a decision says before every event whether a player does something first,
-	// and when it is over, as in sim.InteractiveRun.
-	Interactive bool `released:"Played"`
+	Nodes  uint8     // the number of initial members
+	Spares uint8     // the number of servers that may be added later
+	Store  StoreKind // the log storage of all servers
 
+	// These options choose what is checked or collected, and do not change what happens in a run.
+	Spec           bool // checks that every step is allowed by the specification in package spec
+	Lemmas         bool // with Spec, also evaluates the lemmas of the specification's proof
+	CheckHistories bool // checks that the clients' histories are linearizable
+	ScanStores     bool // reads and checks the contents of all stores after one event in a hundred
+	CollectStates  bool // collects the abstract states that the run reaches, for sim.StateCoverage
+
+	// BlackBoxOnly checks only what users can see: responses, the state machines' contents, and progress. The run
+	// continues if an internal invariant is violated.
+	BlackBoxOnly bool
+	// Interactive marks a run of sim.InteractiveRun. Before every event, a recorded decision says whether the player
+	// acts first or ends the run.
+	Interactive bool
+
+	// Most of these options become the fields of [raft.Settings] that have the same names.
 	ElectionTimeout  uint64
 	Heartbeat        uint64
-	UnequalTimeouts  bool   // each server has an election timeout of its own, up to twice as long
-	FaultPhase       uint64 `released:"SafetyPhase"` // how long there are faults
+	UnequalTimeouts  bool   // gives each server its own election timeout, up to twice ElectionTimeout
+	FaultPhase       uint64 // the length of the first phase of a run, in which faults are injected
 	MaxMessageBytes  uint32
 	MaxInflightBytes uint32
-	MaxUncommitted   uint32 // bytes
+	MaxUncommitted   uint32 // in bytes
 	ChunkBytes       uint32
 	LeaseReads       bool
 
-	StoreEntries  uint32 // a store's capacity
-	StoreBytes    uint32
-	Reserve       uint32 // entries of it that only no-ops and automatic leaves may use
-	SnapshotBytes uint32 // at least; the state is smaller
-	LogCacheBytes uint32 // of what is durable, so much stays in a LogStore's memory
+	StoreEntries  uint32 // the number of entries that a store can hold
+	StoreBytes    uint32 // the bytes of entry data that a store can hold
+	Reserve       uint32 // the part of StoreEntries that is kept for no-ops and for leaving a joint configuration
+	SnapshotBytes uint32 // snapshots are padded to this size, so that a transfer takes several chunks
+	LogCacheBytes uint32 // how many bytes of durable entries a LogStore keeps in memory
 
-	// Clocks, in parts per million.
-	ClockErrorPPM     uint32 // the bound on drift that nodes are configured with
-	ClockExcessPPM    uint32 // actual drift beyond that bound; lease reads are then checked as stale reads
-	ClockSlewPPM      uint32 // if not 0, the actual drift, whatever nodes are told; ClockDrifts then isolate leaders, and leases must hold
-	ClocksStopInPause uint32 `released:"UnfitClocks"` // chance that a server's clock stands still while the server is paused
+	// These options describe the servers' clocks. Drift is in parts per million.
+	ClockErrorPPM  uint32 // the bound on drift that nodes are configured with
+	ClockExcessPPM uint32 // the actual drift beyond that bound; lease reads are then checked as stale reads
+	// ClockSlewPPM, if not 0, is the actual drift, whatever bound the nodes are configured with. ClockDrifts then
+	// isolates the leader, and lease reads must still be linearizable.
+	ClockSlewPPM      uint32
+	ClocksStopInPause uint32 // the chance that a server has a clock that stops while the server is paused
 
-	// Network, per message.
-	Loss                 uint32
-	Duplication          uint32
-	Corruption           uint32 // chance that bytes change on the way, which the checksum notices
-	UndetectedCorruption uint32 `released:"Garbling"` // chance that the checksum does not; a copy of the node takes the message
-	LinkCapacity         uint8  // messages under way at once; one more drives out another
-	LinkBandwidth        uint32 // bytes in a millisecond; 0: a message's size makes no difference
-	DelayMin             uint64
-	DelayMax             uint64
-	LongDelays           uint32 `released:"Tail"` // chance that a delay is multiplied, again and again
-	InOrder              bool   // links keep the order of messages
-	ApplyDelay           uint64 // the most between commit and apply
-	DiskDelayMin         uint64 // of the asynchronous stores
-	DiskDelayMax         uint64
+	// These options describe what the network does to each message, and how long applying and writing take.
+	Loss        uint32 // the chance that a message is lost
+	Duplication uint32 // the chance that a message is duplicated
+	Corruption  uint32 // the chance that a message is corrupted, and therefore dropped by the checksum
+	// UndetectedCorruption is the chance that a corrupted message passes the checksum. The message goes to a throwaway
+	// copy of the node, which must not panic.
+	UndetectedCorruption uint32
+	LinkCapacity         uint8  // the limit on a link's messages in flight; a further message evicts a random message
+	LinkBandwidth        uint32 // in bytes per millisecond; 0 means that a message's size does not affect its delay
+	DelayMin             uint64 // the shortest delay of a message
+	DelayMax             uint64 // the longest ordinary delay of a message
+	LongDelays           uint32 // the chance that a delay is quadrupled, which can happen repeatedly
+	InOrder              bool   // makes each link deliver messages in the order in which they were sent
+	ApplyDelay           uint64 // the longest time between committing an entry and applying it
+	DiskDelayMin         uint64 // the shortest time that a write to an asynchronous store takes to become durable
+	DiskDelayMax         uint64 // the longest time that such a write takes
 
-	// Faults: one is chosen about every FaultEvery, by these weights.
-	FaultEvery        uint64
-	FaultLength       uint64 // of partitions, stalls, pauses and downtimes, on average
-	Partitions        uint32
-	OneWay            uint32 // chance that a partition cuts one direction only
-	OneWayLeaderCuts  uint32 `released:"Deafnesses"` // the leader receives nothing, or some server nothing of the leader
-	FlappingLinks     uint32 `released:"Flaps"`
-	LinkStalls        uint32 `released:"Clogs"`
-	StaggeredStalls   uint32 `released:"Swizzles"` // servers' links stall one by one, and resume in another order
-	MessageFilters    uint32 `released:"Filters"`  // messages of some kinds are lost or held up
-	Crashes           uint32
-	CrashInStep       uint32 // chance that a crash falls between two effects
-	QuickRestarts     uint32 // chance that a crashed server is back within a heartbeat
-	Pauses            uint32
-	SlowNodes         uint32
-	ClockDrifts       uint32 `released:"Drifts"` // clocks that change their rate
-	ClockJumps        uint32 `released:"Jumps"`  // clocks that jump ahead; reads by lease are judged as stale ones then
-	DiskFailures      uint32
-	HungDisks         uint32
-	Wipes             uint32
-	EntryCorruptions  uint32 `released:"Rot"`
-	IdlePeriods       uint32 `released:"Lulls"`   // times when clients propose nothing
-	PowerFailures     uint32 `released:"Outages"` // all servers go down at once
-	PermanentFailures uint32 // servers that end for good, while members change
-	HealQuorumOnly    uint32 `released:"FrozenCore"` // chance that only a surviving quorum is healed, and all other servers stay broken
+	// About once per FaultEvery, a random fault begins. Unless a comment says otherwise, each option in this group is
+	// the weight of a fault in that random choice.
+	FaultEvery        uint64 // the approximate time between two faults
+	FaultLength       uint64 // the approximate duration of a partition, a stall, a pause or a downtime
+	Partitions        uint32 // links between servers are cut
+	OneWay            uint32 // the chance that a partition cuts only one direction
+	OneWayLeaderCuts  uint32 // the leader can't receive, can't send, or can't reach one follower
+	FlappingLinks     uint32 // links go down and up repeatedly
+	LinkStalls        uint32 // links hold back their messages for a while
+	StaggeredStalls   uint32 // servers' links stall one by one, and resume in another order
+	MessageFilters    uint32 // messages of some kinds are lost or held back
+	Crashes           uint32 // a server crashes, and restarts later
+	CrashInStep       uint32 // the chance that a crash falls between two writes or messages of a server
+	QuickRestarts     uint32 // the chance that a crashed server is back within a heartbeat interval
+	Pauses            uint32 // a server's process is suspended
+	SlowNodes         uint32 // all messages to a server take longer
+	ClockDrifts       uint32 // clocks change their rates
+	ClockJumps        uint32 // clocks jump ahead; lease reads are then checked as stale reads
+	DiskFailures      uint32 // a QueueStore reports a failure
+	HungDisks         uint32 // no write to a disk becomes durable for a while
+	Wipes             uint32 // a server comes back with an empty disk
+	EntryCorruptions  uint32 // the data of a stored entry is corrupted
+	IdlePeriods       uint32 // clients propose nothing for a while
+	PowerFailures     uint32 // all servers go down at once
+	PermanentFailures uint32 // a server stops and never comes back
+	HealQuorumOnly    uint32 // the chance that only a quorum is healed after FaultPhase, while the other servers stay broken
 
-	// Faults of a LogStore's disk (docs/internals/simulator.md), by weight as above where they are numbers.
-	FailedSyncs         uint32
-	FailedWrites        uint32 // or other operations
-	FullDisks           uint32
-	SlowDisks           uint32
-	MisdirectedWrites   uint32 `released:"StraySectors"` // written to another place, or to none
-	LoseAllButOneCopy   bool   // a body may be lost that only one other server has, and these two may be the surviving quorum
-	TransientCorruption uint32 `released:"StaleReads"` // if not zero, some of EntryCorruptions last for one read only
-	MetadataCorruptions uint32 `released:"Decay"`      // corruption of headers, snapshots, the identity file and unused space
-	LostSectors         bool   // what a crash may make of an unsynced sector
-	TornSectors         bool
-	GarbageSectors      bool
-	OldDisks            uint32 // put back to an earlier state; servers keep such disks out
-	UnsurvivableDamage  bool   `released:"BeyondAtlas"` // damage more than a cluster can survive: nodes must refuse, not lie
+	// These options describe disk faults, mostly those of a LogStore (docs/internals/simulator.md). Numbers are
+	// weights, as in the previous group.
+	FailedSyncs       uint32 // a sync returns an error
+	FailedWrites      uint32 // a write or another file operation returns an error
+	FullDisks         uint32 // a disk runs out of space for a while
+	SlowDisks         uint32 // all operations of a disk take longer for a while
+	MisdirectedWrites uint32 // a sector is written to the wrong place, or not at all
+	// LoseAllButOneCopy lets a server lose an entry's data although only one other server has a copy. These two
+	// servers may then be the only quorum that is healed.
+	LoseAllButOneCopy   bool
+	TransientCorruption uint32 // not a weight: if it is not 0, some EntryCorruptions affect only a single read
+	MetadataCorruptions uint32 // a header, a snapshot, the identity file or unused space is corrupted
+	LostSectors         bool   // lets a crash lose an unsynced sector
+	TornSectors         bool   // lets a crash leave an unsynced sector partly written
+	GarbageSectors      bool   // lets a crash fill an unsynced sector with garbage
+	OldDisks            uint32 // a disk is rolled back to an earlier state, which the servers should detect
+	// UnsurvivableDamage allows more damage than a cluster can survive. The cluster may then become unavailable, but
+	// must never use incorrect data.
+	UnsurvivableDamage bool
 
-	// Faults at moments when they are likely to matter: chances.
-	CrashOnElected       uint32 // that a server crashes soon after its election
-	RestartOnVote        uint32 // that a server that follows a leader restarts just before a vote request arrives
-	FaultOnEvent         uint32 // that a fault comes with an election, a transfer or a change of members
-	PowerFailureOnAnswer uint32 `released:"OutageOnAnswer"` // that the power fails right after a client was told that its command is done
+	// These options are the chances of faults at the moments when the faults are most likely to expose a bug.
+	CrashOnElected       uint32 // a server crashes soon after its election
+	RestartOnVote        uint32 // a server that knows a leader restarts just before a vote request arrives
+	FaultOnEvent         uint32 // a fault follows an election, a leadership transfer or a membership change
+	PowerFailureOnAnswer uint32 // the power fails right after a command is acknowledged
 
-	// Clients and operators.
-	Clients             uint8
-	Sessions            uint8  // the capacity of the table of sessions
-	RequestTimeout      uint64 `released:"Patience"` // of clients
-	GiveUps             uint32 // chance that it gives up instead
-	LostResponses       uint32 // chance that a response does not reach it
-	LateRequests        uint32 // chance that a command arrives once more, much later
-	HotRegisters        uint8  // which most commands are about; 0: none is
-	ClientEvery         uint64
-	BatchMax            uint32
-	CommandMax          uint32 // bytes
-	Reads               uint32 // chance that a client reads rather than proposes
-	ReadAtNewLeader     uint32 `released:"ReadElected"` // chance that a new leader is asked to read at once
-	ReadAtDeposedLeader uint32 `released:"ReadDeposed"` // chance that a deposed leader and its followers are asked for a read
-	OperatorEvery       uint64
-	Changes             uint32 // weight of membership changes
-	Transfers           uint32 // weight of leadership transfers
-	AbortedTransfers    uint32 `released:"Abortions"` // chance that a transfer is given up soon after it has begun
-	Compactions         uint32 // weight of snapshots that the log does not need
+	// These options describe the clients and the operator.
+	Clients             uint8  // the number of clients
+	Sessions            uint8  // the capacity of the state machine's session table
+	RequestTimeout      uint64 // how long a client waits for a response before it retries
+	GiveUps             uint32 // the chance that a client abandons its command instead of retrying
+	LostResponses       uint32 // the chance that a response does not reach its client
+	LateRequests        uint32 // the chance that a duplicate of a command arrives much later
+	HotRegisters        uint8  // most operations go to this many registers; 0 spreads operations evenly
+	ClientEvery         uint64 // the approximate time between two actions of the clients
+	BatchMax            uint32 // the largest number of commands that are proposed together
+	CommandMax          uint32 // commands are padded to a random size of up to this many bytes
+	Reads               uint32 // the chance that a client reads rather than proposes
+	ReadAtNewLeader     uint32 // the chance that a new leader gets a read right after its election
+	ReadAtDeposedLeader uint32 // the chance that a deposed leader and its followers get reads
+	OperatorEvery       uint64 // the approximate time between two actions of the operator
+	Changes             uint32 // the weight of membership changes among the operator's actions
+	Transfers           uint32 // the weight of leadership transfers among the operator's actions
+	AbortedTransfers    uint32 // the chance that a transfer is aborted soon after the leader has sent TimeoutNow
+	Compactions         uint32 // the weight of snapshots that the operator requests
 
-	// Slowness. Recordings of earlier releases have none of these, and so replay by their own rules.
-	StallTimeout   uint64
-	ChunksInFlight uint32
-	Degradation    uint32 // chance that a healed cluster becomes slow for good, and must keep serving
+	// The remaining options are 0 in the recordings of releases that did not have them, so that those recordings still
+	// replay as they were made.
 
-	// Hints that a peer is gone. Recordings of earlier releases have none.
-	HintOnCrash         uint32 // chance that a server gets a hint when another's process ends
-	FalseHints          uint32 // weight of the fault in which servers get hints about one that runs
-	StartsWithoutLeases uint32 // chance that a server starts without LeaseReads
-	HintAtSilence       bool   // the drivers take a silent leader for a hint, as those of servers and boards do
+	StallTimeout   uint64 // becomes raft.Settings.StallTimeout
+	ChunksInFlight uint32 // becomes raft.Settings.ChunksInFlight
+	Degradation    uint32 // the chance that a healed cluster becomes permanently slow, and must keep serving
+
+	// A hint tells a node that a peer seems to be gone, so that an election can begin before the election timeout.
+	HintOnCrash         uint32 // the chance that a server gets a hint when a peer's process ends
+	FalseHints          uint32 // the weight of the fault in which servers get hints about a peer that may be running
+	StartsWithoutLeases uint32 // the chance that a server starts without LeaseReads
+	HintAtSilence       bool   // makes drivers treat a leader's silence as a hint, as real servers and boards do
 
 	// ShorterTimeouts is the weight of the fault in which followers restart with ElectionTimeout. If it is not 0, all
-	// servers begin with twice that timeout, whatever UnequalTimeouts says. Recordings of earlier releases have none.
+	// servers begin with twice that timeout, regardless of UnequalTimeouts.
 	ShorterTimeouts uint32
 }
 
-// String lists the options that are not zero.
+// String lists the options that are not zero, under their released names.
 func (o Options) String() string {
 	var words []string
 	for _, option := range o.Listed() {

@@ -1,7 +1,6 @@
 package options
 
 import (
-	"cmp"
 	"reflect"
 
 	"github.com/driftless-raft/driftless/trace"
@@ -9,26 +8,20 @@ import (
 
 //go:generate go test -run Released -update
 
-// releasedName returns the name of an option in package sim, recordings and reports. An option that
-// release 0.6.0 knew by another name has that in its tag.
-func releasedName(option *reflect.StructField) string {
-	return cmp.Or(option.Tag.Get("released"), option.Name)
-}
-
-// Released converts options for package sim.
+// Released converts the options to the type that package sim exports.
 func (o *Options) Released() (released Released) {
 	copyFields(&released, o)
 	return released
 }
 
-// Internal converts the options that package sim was given.
+// Internal converts the options that package sim was given to the type that the simulator uses.
 func Internal(released *Released) *Options {
 	o := new(Options)
 	copyFields(o, released)
 	return o
 }
 
-// String lists the options that are not zero.
+// String lists the options that are not zero, as NAME=VALUE pairs that are separated by spaces.
 func (r Released) String() string { return Internal(&r).String() }
 
 // Listed is like [Options.Listed].
@@ -36,7 +29,8 @@ func (r *Released) Listed() []trace.Option { return Internal(r).Listed() }
 
 // copyFields copies between two structs whose fields differ only in their names.
 func copyFields(to, from any) {
-	target, source := reflect.ValueOf(to).Elem(), reflect.ValueOf(from).Elem()
+	target := reflect.ValueOf(to).Elem()
+	source := reflect.ValueOf(from).Elem()
 	if target.NumField() != source.NumField() {
 		panic("options: an option was added or removed: run go generate ./sim/internal/options")
 	}

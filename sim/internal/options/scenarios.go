@@ -1,11 +1,11 @@
 package options
 
-// ForScenarios are those of all scenarios. An asynchronous store takes longer
-// than the network, so that what waits for it can be told from what does not.
+// ForScenarios returns the options with which the scenarios of package contract run. A write to an asynchronous store
+// can take longer than a message, so that a scenario can tell whether a server waited for its disk.
 func ForScenarios(store StoreKind) Options {
 	return Options{
 		Store:           store,
-		Sessions:        1, // of no use to the scenarios, which bring a machine of their own
+		Sessions:        1, // unused, because the scenarios bring their own state machine
 		ElectionTimeout: 512 * Millisecond, Heartbeat: 100 * Millisecond, StallTimeout: 20 * 512 * Millisecond,
 		MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommitted: 8192, ChunkBytes: 128, LeaseReads: true,
 		StoreEntries: 1024, StoreBytes: 65536, Reserve: 16 + 1024/StoreBlocks, SnapshotBytes: 4096,
@@ -14,5 +14,5 @@ func ForScenarios(store StoreKind) Options {
 	}
 }
 
-// ScenarioDelay is the most that the network takes when nothing disturbs it.
+// ScenarioDelay is the longest delay of a message in a scenario that does not disturb the network.
 const ScenarioDelay = 5 * Millisecond

@@ -20,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
@@ -176,8 +177,8 @@ func (c *SimCommand) writeSeed(out *bufio.Writer, r *sim.Result) {
 	if r.Failure != nil {
 		verdict = r.Failure.Rule
 	}
-	fmt.Fprintf(out, "seed %d  %s  hash %016x  %s  %v\n", r.Seed, verdict, r.Hash,
-		wording.Plural(r.Messages, "message"), r.Options)
+	fmt.Fprintf(out, "seed %d  %s  hash %016x  %s  %s\n", r.Seed, verdict, r.Hash,
+		wording.Plural(r.Messages, "message"), simnames.Clarify(r.Options.String()))
 }
 
 // A stopwatch measures a sweep.
