@@ -69,7 +69,10 @@ func scale(duration, numerator, denominator uint64) uint64 {
 }
 
 // Set has the clock show an instant now, as after a start of the machine.
-func (c *Clock) Set(shown raft.Instant) { c.Since, c.shown = *c.Time, shown }
+func (c *Clock) Set(shown raft.Instant) {
+	c.Since = *c.Time
+	c.shown = shown
+}
 
 // SetRate changes the clock's rate from now on.
 func (c *Clock) SetRate(ratePPM int64) {

@@ -33,7 +33,8 @@ func (s *Source) Draw(bound uint64) uint64 {
 	var choice uint64
 	switch {
 	case len(s.Overrides) > 0:
-		choice, s.Overrides = s.Overrides[0]%bound, s.Overrides[1:]
+		choice = s.Overrides[0] % bound
+		s.Overrides = s.Overrides[1:]
 	case !s.replay:
 		choice, _ = bits.Mul64(s.next(), bound)
 	case s.position < len(s.Choices):

@@ -5,9 +5,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 )
 
-// driftClocks changes the rate of a server's clock, or of all clocks to what is worst for
-// a lease: the leader's is slow, the others' are fast, and the leader's messages are lost
-// (§6.4.1).
+// driftClocks either changes the rate of one server's clock, or sets up the worst case for a lease (§6.4.1): the
+// leader's clock runs slow, all other clocks run fast, and the leader's messages are lost.
 func (f *Faults) driftClocks() {
 	f.Coverage[coverage.ClockDrifts]++
 	if f.Decisions.Draw(2) == 0 {
@@ -22,23 +21,24 @@ func (f *Faults) driftClocks() {
 			s.SetClockRate(bound)
 		}
 	}
-	if f.Options.ClockSlewPPM != 0 { // a leader that hears its successor steps down before it can serve a stale read
+	// A leader that could hear its successor would step down before it could serve a stale read.
+	if f.Options.ClockSlewPPM != 0 {
 		f.cutLeaderLinks(leaderIsolated)
 		return
 	}
 	f.cutLeaderLinks(LeaderSendsNothing)
 }
 
-// jumpClocks moves a server's clock ahead, or all clocks but the leader's while its
-// messages are lost: a machine was frozen as a whole, or its clock was set. That is
-// an error beyond any bound.
+// jumpClocks either moves one server's clock ahead, or moves all clocks but the leader's ahead and drops the leader's
+// messages. This happens in reality when a virtual machine resumes or a clock is set, and exceeds any bound on drift.
 func (f *Faults) jumpClocks() {
 	f.Coverage[coverage.ClockJumps]++
 	length := f.Decisions.Between(1, 2*f.Options.ElectionTimeout)
-	one, all := f.victim(), f.Decisions.Draw(2) == 1
+	chosen := f.victim()
+	all := f.Decisions.Draw(2) == 1
 	for i := range f.Count {
 		s := f.Servers[i]
-		if all && s != f.Leader || !all && s == one {
+		if (all && s != f.Leader) || (!all && s == chosen) {
 			if s.Up && s.LastState.Role == raft.Leader && s.RareEventState.LeaseTerm == s.LastState.Term {
 				f.CountRare(coverage.LeaseJump)
 			}

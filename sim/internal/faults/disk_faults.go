@@ -11,13 +11,16 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// MayLoseBody reports whether a server's disk may lose the body of an entry (damage limit 2). A
-// log engine notices damage late, so it loses only committed entries.
+// MayLoseBody reports whether a server's disk may lose the body of an entry, which is the entry's data. It applies
+// limit 2 of "Survivable damage" in docs/internals/simulator.md. An uncommitted entry may be lost only if the server
+// has not acknowledged it, and never from a write-ahead log, which notices damage only when it reads the entry.
 func (f *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	_, kind, size, ok := d.Header(index)
 	switch {
-	case !ok || kind != raft.Command || size == 0 || slices.Contains(d.LostBodies, index) || index <= d.DurableLog.Base || index > d.DurableLog.Last:
+	case !ok || kind != raft.Command || size == 0 || slices.Contains(d.LostBodies, index):
+		return false
+	case index <= d.DurableLog.Base || index > d.DurableLog.Last:
 		return false
 	case index > f.Invariants.CommitIndex():
 		return d.Wal == nil && index > d.Acknowledged
@@ -29,17 +32,21 @@ func (f *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 func (f *Faults) corruptBody() {
 	s := f.AnyServer()
 	d := &s.Disk
-	if s.Dead || !f.Options.UnsurvivableDamage && (!f.ToleratesDamage() || len(d.LostBodies) > 1) || d.DurableLog.Last <= d.DurableLog.Base {
+	if s.Dead || d.DurableLog.Last <= d.DurableLog.Base {
+		return
+	}
+	if !f.Options.UnsurvivableDamage && (!f.ToleratesDamage() || len(d.LostBodies) > 1) {
 		return
 	}
 	index := d.DurableLog.Base + 1 + raft.Index(f.Decisions.Draw(uint64(d.DurableLog.Last-d.DurableLog.Base)))
-	if d.Wal == nil && index <= f.Invariants.CommitIndex() && f.Decisions.Draw(2) == 1 { // rather what is new
+	// Damage to the newest entry is more likely to matter.
+	if d.Wal == nil && index <= f.Invariants.CommitIndex() && f.Decisions.Draw(2) == 1 {
 		index = d.DurableLog.Last
 	}
 	f.corruptBodyAt(s, index)
 }
 
-// corruptBodyAt destroys the body of an entry, if it may be lost.
+// corruptBodyAt destroys the body of an entry if the damage limits allow that, and reports whether it did.
 func (f *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	switch {
@@ -59,16 +66,19 @@ func (f *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	return true
 }
 
-// CorruptCompacted destroys a body that another server has in a snapshot only, on the server with
-// the longest log for which there is one: of the two, only the damaged one could win an election.
+// CorruptCompacted sets up a difficult repair. It destroys the body of an entry that another server has already
+// compacted into a snapshot, and then cuts the power. It damages the longest log that has such an entry, so that the
+// server with the snapshot is unlikely to win the following election.
 func (f *Faults) CorruptCompacted() {
 	var longest *cluster.Server
 	var lost raft.Index
 	for _, s := range f.Servers[:f.Count] {
 		log := &s.Disk.DurableLog
 		for _, other := range f.Servers[:f.Count] {
-			if !s.Dead && !other.Dead && other.Disk.DurableLog.Base > log.Base && (longest == nil || log.Last > longest.Disk.DurableLog.Last) {
-				longest, lost = s, min(other.Disk.DurableLog.Base, log.Last)
+			otherCompactedMore := !s.Dead && !other.Dead && other.Disk.DurableLog.Base > log.Base
+			if otherCompactedMore && (longest == nil || log.Last > longest.Disk.DurableLog.Last) {
+				longest = s
+				lost = min(other.Disk.DurableLog.Base, log.Last)
 			}
 		}
 	}
@@ -78,43 +88,43 @@ func (f *Faults) CorruptCompacted() {
 	for ; lost > longest.Disk.DurableLog.Base; lost-- {
 		if f.corruptBodyAt(longest, lost) {
 			f.CountRare(coverage.LastCopyInSnapshot)
-			f.PowerFailure() // so that one must be elected
+			f.PowerFailure() // This forces an election.
 			return
 		}
 	}
 }
 
-// corruptMetadata damages anything in a log but bodies: data that the engine repairs itself
-// (damage limit 1), or whose loss costs the server its disk (limit 3).
+// corruptMetadata damages a part of a write-ahead log other than the bodies of entries. That part is either redundant
+// (damage limit 1), or irreplaceable, so that the server must rejoin with an empty disk (damage limit 3).
 func (f *Faults) corruptMetadata() {
 	s := f.AnyServer()
-	l := s.Disk.Wal
-	if l == nil || l.Refusal != nil || s.Dead {
+	store := s.Disk.Wal
+	if store == nil || store.Refusal != nil || s.Dead {
 		return
 	}
-	switch l.Draw(8) {
+	switch store.Draw(8) {
 	case 0:
-		l.CorruptIdentityFile()
+		store.CorruptIdentityFile()
 	case 1, 2:
-		if b := l.ChooseProvenBatch(); b != nil {
+		if b := store.ChooseProvenBatch(); b != nil {
 			f.Coverage[coverage.CorruptHeaders]++
-			l.Corrupt(b.File, b.RedundantHeader()+l.Draw(b.HeaderBytes))
+			store.Corrupt(b.File, b.RedundantHeader()+store.Draw(b.HeaderBytes))
 		}
 	case 3:
-		if place := l.ChooseUnusedByte(); place != nil {
+		if place := store.ChooseUnusedByte(); place != nil {
 			f.Coverage[coverage.CorruptUnusedSpace]++
-			l.Device.FlipBits(place.File, place.Offset, byte(1+l.Draw(255)))
-			l.Touched = true
+			store.Device.FlipBits(place.File, place.Offset, byte(1+store.Draw(255)))
+			store.Touched = true
 		}
 	case 4, 5:
-		l.CorruptHeaders()
+		store.CorruptHeaders()
 	case 6, 7:
-		l.CorruptSnapshot()
+		store.CorruptSnapshot()
 	}
 }
 
-// victimLog chooses a server with a log engine that is up, above all one that has writes
-// pending; nil if it finds none.
+// victimLog chooses a victim and returns its write-ahead log. It returns nil if the victim is down or has another kind
+// of store.
 func (f *Faults) victimLog() *storage.LogStore {
 	s := f.victim()
 	if !s.Up || s.Disk.Wal == nil {
@@ -123,50 +133,51 @@ func (f *Faults) victimLog() *storage.LogStore {
 	return s.Disk.Wal
 }
 
-// failSync has a server's next sync fail: some of what was written is durable, and the
-// cache shows all of it.
+// failSync makes a server's next sync fail. Only some of the written data is then durable, although the page cache
+// still shows all of it.
 func (f *Faults) failSync() {
-	if l := f.victimLog(); l != nil {
-		l.Device.Fail(wal.Sync)
+	if store := f.victimLog(); store != nil {
+		store.Device.Fail(wal.Sync)
 	}
 }
 
-// failWrite has a server's next operation of another kind fail, most often a write.
+// failWrite makes one of a server's next file operations fail. It usually chooses a write, and never a sync.
 func (f *Faults) failWrite() {
-	if l := f.victimLog(); l != nil {
+	if store := f.victimLog(); store != nil {
 		kinds := [...]wal.OperationKind{wal.Write, wal.Write, wal.Write, wal.Create, wal.Allocate, wal.Rename, wal.Remove}
-		l.Device.Fail(kinds[l.Draw(uint64(len(kinds)))])
+		store.Device.Fail(kinds[store.Draw(uint64(len(kinds)))])
 	}
 }
 
-// fillDisk leaves a server little space, or none, for a while.
+// fillDisk leaves a server with little or no free disk space for a while.
 func (f *Faults) fillDisk() {
 	s := f.victim()
-	l := s.Disk.Wal
-	if l == nil {
+	store := s.Disk.Wal
+	if store == nil {
 		return
 	}
 	f.Coverage[coverage.FullDisks]++
-	l.Device.Limit(l.Device.Used() + l.Draw(2)*l.Draw(2*uint64(l.Options.SegmentBytes)) + 1)
+	store.Device.Limit(store.Device.Used() + store.Draw(2)*store.Draw(2*uint64(store.Options.SegmentBytes)) + 1)
 	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: EndFullDisk, Server: s.Slot})
 }
 
-// slowDisk has whatever a server's disk does take longer for a while.
+// slowDisk makes all operations of a server's disk take 2 to 10 times as long for a while.
 func (f *Faults) slowDisk() {
-	if l := f.victimLog(); l != nil {
+	if store := f.victimLog(); store != nil {
 		f.Coverage[coverage.SlowDisks]++
-		l.Slowness, l.SlowUntil = 2+l.Draw(9), f.Now+f.FaultLength()
+		store.Slowness = 2 + store.Draw(9)
+		store.SlowUntil = f.Now + f.FaultLength()
 	}
 }
 
 // misdirectWrite misdirects or drops a sector of a server's next batch.
 func (f *Faults) misdirectWrite() {
-	if l := f.victimLog(); l != nil {
-		l.MisdirectNext = true
+	if store := f.victimLog(); store != nil {
+		store.MisdirectNext = true
 	}
 }
 
-// failDisk has a server's disk fail: nothing pending can be believed.
+// failDisk makes a server's QueueStore report a failure, after which the server can't rely on any pending write.
 func (f *Faults) failDisk() {
 	s := f.victim()
 	if !s.Up || s.Disk.Queue == nil || s.PausedUntil > f.Now {
@@ -178,7 +189,7 @@ func (f *Faults) failDisk() {
 	s.AfterDriverCall()
 }
 
-// hangDisk lets nothing become durable for a while.
+// hangDisk keeps a server's new writes from becoming durable for a while.
 func (f *Faults) hangDisk() {
 	s := f.victim()
 	f.Coverage[coverage.HungDisks]++

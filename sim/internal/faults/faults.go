@@ -1,6 +1,7 @@
 // Package faults injects faults into links, servers, clocks and disks.
 //
-// A new fault is a function in a file of its own and a line in the table faultTable.
+// To add a fault, write a method that begins the fault, give the fault a weight in package options, and append both to
+// faultTable.
 package faults
 
 import (
@@ -16,29 +17,40 @@ type Faults struct {
 	*cluster.Cluster
 	Invariants *invariants.Checker
 
-	Cuts         uint64 // how many partitions there were
-	QuietUntil   uint64 // nothing is proposed and no member changed before this time
-	calmUntil    uint64 // no other fault comes in turn before this time
-	UnknownUntil uint64 // the operator does not know of a lost server before this time
+	Cuts         uint64 // counts the partitions, so that a partition's end event can't heal a later partition
+	QuietUntil   uint64 // clients propose nothing, and the membership stays the same, until this time
+	calmUntil    uint64 // the regular faults are skipped until this time
+	UnknownUntil uint64 // the operator changes no members until this time, because a server was just lost
 }
 
-// What a fault event is for.
+// The actions of fault events. An event's value holds the action in its lowest byte, and the action's argument in the
+// other bytes. Recordings contain these values, so the numbers and the packing must not change.
 const (
-	nextFault  = iota
-	extraFault // beside those that come in turn
-	healPartition
-	EndSlowServer
-	EndFullDisk     // of a disk
-	cutLeaderOneWay // the rest of the value says which links
-	StallServer     // until the time that is the rest of the value
-	powerFails
+	beginRegularFault = iota // begins a random fault, and schedules the next regular fault
+	beginExtraFault          // begins a random fault outside the regular schedule
+	endPartition             // the argument is the value that Faults.Cuts had when the partition began
+	EndSlowServer            // removes the extra delay of messages to the event's server
+	EndFullDisk              // removes the limit on the disk space of the event's server
+	cutAroundLeader          // the argument says which links to cut, such as LeaderSendsNothing
+	StallServer              // the argument is the time at which the server's links resume
+	cutPower                 // crashes all servers
 )
+
+// eventValue packs an action and its argument into the value of a fault event.
+func eventValue(action, argument uint64) uint64 { return action | argument<<8 }
+
+// schedule queues a fault event that concerns no particular server.
+func (f *Faults) schedule(at, value uint64) {
+	f.Queue.Push(events.Event{At: at, Kind: events.Fault, Value: value})
+}
 
 // Handle handles an event that begins or ends a fault.
 func (f *Faults) Handle(e *events.Event) {
-	switch e.Value & 0xff {
-	case healPartition:
-		if e.Value>>8 == f.Cuts {
+	action := e.Value & 0xff
+	argument := e.Value >> 8
+	switch action {
+	case endPartition:
+		if argument == f.Cuts { // Otherwise, a later partition has replaced the partition that ends here.
 			f.Network.Heal()
 		}
 		return
@@ -49,22 +61,22 @@ func (f *Faults) Handle(e *events.Event) {
 		f.Servers[e.Server].Disk.Wal.Device.Limit(0)
 		return
 	}
-	if f.Healed {
+	if f.Healed { // No fault may begin after the fault phase.
 		return
 	}
-	switch e.Value & 0xff {
+	switch action {
 	case StallServer:
-		f.stallAround(e.Server, e.Value>>8)
+		f.stallAround(e.Server, argument)
 		return
-	case cutLeaderOneWay:
-		f.cutLeaderLinks(e.Value >> 8)
+	case cutAroundLeader:
+		f.cutLeaderLinks(argument)
 		return
-	case powerFails:
+	case cutPower:
 		f.PowerFailure()
 		return
-	case nextFault:
+	case beginRegularFault:
 		o := &f.Options
-		f.Queue.Push(events.Event{At: f.Now + f.Decisions.Between(o.FaultEvery/2, 2*o.FaultEvery), Kind: events.Fault})
+		f.schedule(f.Now+f.Decisions.Between(o.FaultEvery/2, 2*o.FaultEvery), beginRegularFault)
 		if f.Now < f.calmUntil {
 			return
 		}
@@ -72,20 +84,20 @@ func (f *Faults) Handle(e *events.Event) {
 	f.beginFault()
 }
 
-// FaultOnEvent may schedule a fault right after an election, transfer or membership change: a
-// random one, or the given cut around the leader.
+// FaultOnEvent may schedule a fault right after an election, a leadership transfer or a membership change. The fault is
+// either a random fault or the given cut of the leader's links, such as [LeaderSendsNothing].
 func (f *Faults) FaultOnEvent(cut uint64) {
 	if f.Healed || !f.Decisions.Chance(f.Options.FaultOnEvent) {
 		return
 	}
-	e := events.Event{At: f.Soon(), Kind: events.Fault, Value: extraFault}
+	e := events.Event{At: f.Soon(), Kind: events.Fault, Value: beginExtraFault}
 	if f.Options.OneWayLeaderCuts > 0 && f.Decisions.Draw(2) == 1 {
-		e.Value = cutLeaderOneWay | cut<<8
+		e.Value = eventValue(cutAroundLeader, cut)
 	}
 	f.Queue.Push(e)
 }
 
-// Soon is a time within a heartbeat, most often within a message's delay.
+// Soon returns a random time within the next heartbeat interval, and usually within the shortest delay of a message.
 func (f *Faults) Soon() uint64 {
 	if f.Decisions.Draw(4) == 3 {
 		return f.Now + f.Decisions.Between(0, f.Options.Heartbeat)
@@ -93,14 +105,14 @@ func (f *Faults) Soon() uint64 {
 	return f.Now + f.Decisions.Between(0, f.Options.DelayMin)
 }
 
-// A fault is one that beginFault may choose.
+// A fault is a kind of fault that beginFault may choose, with a probability in proportion to its weight.
 type fault struct {
 	weight func(*options.Options) uint32
 	begin  func(*Faults)
 }
 
-// faultTable are the faults to choose from. Recordings hold choices among them: new ones go to
-// the end.
+// faultTable lists all faults that beginFault chooses from. Add new faults at the end, because the decisions in
+// existing recordings depend on this order.
 var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.Partitions }, (*Faults).partition},
 	{func(o *options.Options) uint32 { return o.OneWayLeaderCuts }, (*Faults).cutLeaderSoon},
@@ -131,7 +143,7 @@ var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.ShorterTimeouts }, (*Faults).shortenTimeouts},
 }
 
-// beginFault chooses a fault.
+// beginFault chooses a fault at random, according to the weights, and begins the fault.
 func (f *Faults) beginFault() {
 	total := uint32(0)
 	for i := range faultTable {
@@ -151,20 +163,20 @@ func (f *Faults) beginFault() {
 	}
 }
 
-// pauseWorkload lets clients and operators do nothing for a while, so that logs stay equal whatever
+// pauseWorkload stops proposals and membership changes for a while, so that the servers' logs stay equal whatever
 // happens to the network.
 func (f *Faults) pauseWorkload() {
 	f.Coverage[coverage.IdlePeriods]++
 	f.QuietUntil = f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()
 }
 
-// victim chooses a server that is up, above all one that has writes pending or
-// leads.
+// victim chooses the server that a fault hits. It prefers the leader and running servers with many pending writes,
+// where a fault is most likely to expose a bug. The chosen server may still be down.
 func (f *Faults) victim() *cluster.Server {
 	best := f.AnyServer()
 	for range 3 {
 		s := f.AnyServer()
-		if !best.Up || s.Up && len(s.Disk.Pending.Waiting()) > len(best.Disk.Pending.Waiting()) {
+		if !best.Up || (s.Up && len(s.Disk.Pending.Waiting()) > len(best.Disk.Pending.Waiting())) {
 			best = s
 		}
 	}

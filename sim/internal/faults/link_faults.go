@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// Kinds of messages that belong together.
+// filterKinds are sets of related message kinds that a filter affects together. Each set has a bit for each kind.
 var filterKinds = [...]uint32{
 	1 << raft.TimeoutNow,
 	1<<raft.PreVote | 1<<raft.Vote,
@@ -20,12 +20,13 @@ var filterKinds = [...]uint32{
 	1<<raft.ReadIndex | 1<<raft.ReadIndexReply,
 }
 
-// filterMessages begins a filter, which takes the place of the one before: of kinds
-// that belong together or of any, on all links or on those to or from one server.
+// filterMessages replaces the network's filter with a new filter, which drops or holds back a set from filterKinds or a
+// random set of message kinds. The filter applies to all links, or to the links to or from one server.
 func (f *Faults) filterMessages() {
 	f.Coverage[coverage.MessageFilters]++
 	filter := &f.Network.Filter
-	*filter = network.Filter{From: 1<<options.ServersMax - 1, To: 1<<options.ServersMax - 1, Until: f.Now + f.FaultLength(), Hold: f.Decisions.Draw(2) == 1}
+	const allServers = 1<<options.ServersMax - 1
+	*filter = network.Filter{From: allServers, To: allServers, Until: f.Now + f.FaultLength(), Hold: f.Decisions.Draw(2) == 1}
 	if choice := f.Decisions.Draw(uint64(len(filterKinds)) + 2); choice < uint64(len(filterKinds)) {
 		filter.Kinds = filterKinds[choice]
 	} else {
@@ -39,25 +40,27 @@ func (f *Faults) filterMessages() {
 	}
 }
 
-// flapLinks makes links come and go: one, or all of one server.
+// flapLinks makes one link, or all links of one server, go down and up repeatedly.
 func (f *Faults) flapLinks() {
 	f.Coverage[coverage.FlappingLinks]++
 	length := f.FaultLength()
 	flapping := network.Flapping{Until: f.Now + length, Period: f.Decisions.Between(length/16, length/3) + 1}
-	one, other := f.AnyServer().Slot, f.AnyServer().Slot
-	all, oneWay := f.Decisions.Draw(2) == 1, f.Decisions.Chance(f.Options.OneWay)
+	slot := f.AnyServer().Slot
+	other := f.AnyServer().Slot
+	all := f.Decisions.Draw(2) == 1
+	oneWay := f.Decisions.Chance(f.Options.OneWay)
 	for to := range uint8(f.Count) {
-		if to != one && (all || to == other) {
-			f.Network.Links[one][to].Flapping = flapping
+		if to != slot && (all || to == other) {
+			f.Network.Links[slot][to].Flapping = flapping
 			if !oneWay {
-				f.Network.Links[to][one].Flapping = flapping
+				f.Network.Links[to][slot].Flapping = flapping
 			}
 		}
 	}
 }
 
-// staggerStalls stalls the links of a random set of servers one by one, and frees them in another
-// order.
+// staggerStalls stalls the links of a random set of servers one by one, and resumes the links in another order.
+// FoundationDB calls this fault "swizzle-clogging".
 func (f *Faults) staggerStalls() {
 	f.Coverage[coverage.StaggeredStalls]++
 	length := f.FaultLength()
@@ -67,12 +70,12 @@ func (f *Faults) staggerStalls() {
 		}
 		until := f.Now + length + f.Decisions.Draw(length+1)
 		f.Queue.Push(events.Event{
-			At: f.Now + f.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: StallServer | until<<8,
+			At: f.Now + f.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: eventValue(StallServer, until),
 		})
 	}
 }
 
-// stallAround holds up everything to and from a server until a time.
+// stallAround holds back all new messages to and from a server until the given time.
 func (f *Faults) stallAround(slot uint8, until uint64) {
 	for other := range f.Count {
 		for _, l := range [...]*network.Link{&f.Network.Links[slot][other], &f.Network.Links[other][slot]} {
@@ -81,41 +84,43 @@ func (f *Faults) stallAround(slot uint8, until uint64) {
 	}
 }
 
-// partition cuts links: around one server, between two halves, or anywhere; in
-// both directions or in one. A partition replaces the one before.
+// partition replaces the current partition with a new random partition, which cuts links in both directions or in only
+// one direction.
 func (f *Faults) partition() {
 	f.Coverage[coverage.Partitions]++
 	f.Network.Heal()
 	f.Cuts++
 	oneWay := f.Decisions.Chance(f.Options.OneWay)
-	var side uint64
+	var side uint64 // the servers on one side of the partition, as a bit for each slot
 	switch f.Decisions.Draw(4) {
-	case 0: // one, preferably the leader
+	case 0: // One server, preferably the leader, is cut off from the rest.
 		s := f.Leader
 		if s == nil || f.Decisions.Draw(2) == 1 {
 			s = f.AnyServer()
 		}
 		side = 1 << s.Slot
-	case 1: // two sides
+	case 1: // The servers are split into two random groups.
 		side = f.Decisions.Draw(1 << f.Count)
-	case 2: // single links
+	case 2: // About a quarter of all links are cut.
 		for from := range f.Count {
 			for to := range f.Count {
 				f.Network.Links[from][to].Cut = f.Decisions.Draw(4) == 3
 			}
 		}
-	case 3: // one server does not hear one other
+	case 3: // A single link is cut.
 		f.Network.Links[f.Decisions.Draw(uint64(f.Count))][f.Decisions.Draw(uint64(f.Count))].Cut = true
 	}
 	for from := range f.Count {
 		for to := range f.Count {
-			if inside, outside := side>>from&1 != 0, side>>to&1 == 0; inside && outside {
+			fromInside := side&(1<<from) != 0
+			toOutside := side&(1<<to) == 0
+			if fromInside && toOutside {
 				f.Network.Links[from][to].Cut = true
 				f.Network.Links[to][from].Cut = !oneWay
 			}
 		}
 	}
-	if oneWay && f.Decisions.Draw(2) == 1 { // the other way
+	if oneWay && f.Decisions.Draw(2) == 1 { // Reverse the direction of all cuts.
 		links := &f.Network.Links
 		for from := range f.Count {
 			for to := range from {
@@ -123,31 +128,31 @@ func (f *Faults) partition() {
 			}
 		}
 	}
-	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: healPartition | f.Cuts<<8})
+	f.schedule(f.Now+f.FaultLength(), eventValue(endPartition, f.Cuts))
 }
 
-// Which links around the leader are cut. All others work.
+// These constants say which of the leader's links cutLeaderLinks cuts.
 const (
-	LeaderReceivesNothing = iota // all to the leader
-	LeaderSendsNothing           // all from the leader
-	followerMissesLeader         // from the leader to one follower; also the higher values that are drawn
-	OneWayKinds           = 5
-	leaderIsolated        = OneWayKinds // all to and from the leader; it is never drawn
+	LeaderReceivesNothing = iota        // all links to the leader
+	LeaderSendsNothing                  // all links from the leader
+	followerMissesLeader                // the link to one follower; the higher values below OneWayKinds mean the same
+	OneWayKinds           = 5           // the bound for drawing a random cut
+	leaderIsolated        = OneWayKinds // all links to and from the leader; a random cut never has this value
 )
 
-// cutLeaderSoon cuts some links around the leader within a heartbeat; most often
-// clients have stopped proposing by then, so that all logs are equal, and a server that
-// hears nothing of the leader could be elected.
+// cutLeaderSoon schedules a random cut of the leader's links within a heartbeat interval. It usually stops the clients
+// first, so that all logs stay equal. A follower that no longer hears the leader is then up to date, and could win an
+// election.
 func (f *Faults) cutLeaderSoon() {
 	if f.Decisions.Draw(4) != 3 {
 		f.pauseWorkload()
 	}
-	f.Queue.Push(events.Event{
-		At: f.Now + f.Decisions.Between(0, f.Options.Heartbeat), Kind: events.Fault, Value: cutLeaderOneWay | f.Decisions.Draw(OneWayKinds)<<8,
-	})
+	at := f.Now + f.Decisions.Between(0, f.Options.Heartbeat)
+	f.schedule(at, eventValue(cutAroundLeader, f.Decisions.Draw(OneWayKinds)))
 }
 
-// cutLeaderLinks cuts some links around the leader, for longer than an election timeout.
+// cutLeaderLinks cuts the given kind of the leader's links for at least two election timeouts, and heals all other
+// links. It does nothing unless the leader has a follower that it does not need for a quorum.
 func (f *Faults) cutLeaderLinks(kind uint64) {
 	s := f.Leader
 	other := f.SpareFollower(s)
@@ -159,40 +164,44 @@ func (f *Faults) cutLeaderLinks(kind uint64) {
 	f.Cuts++
 	oneWay := f.Decisions.Chance(f.Options.OneWay)
 	for slot := range f.Count {
-		in, out := &f.Network.Links[slot][s.Slot], &f.Network.Links[s.Slot][slot]
+		in := &f.Network.Links[slot][s.Slot]
+		out := &f.Network.Links[s.Slot][slot]
 		switch {
 		case kind == LeaderReceivesNothing:
 			in.Cut = true
 		case kind == LeaderSendsNothing:
 			out.Cut = true
 		case kind == leaderIsolated:
-			in.Cut, out.Cut = true, true
+			in.Cut = true
+			out.Cut = true
 		case slot == int(other.Slot):
-			out.Cut, in.Cut = true, !oneWay
+			out.Cut = true
+			in.Cut = !oneWay
 		}
 	}
 	end := f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()
-	f.Queue.Push(events.Event{At: end, Kind: events.Fault, Value: healPartition | f.Cuts<<8})
+	f.schedule(end, eventValue(endPartition, f.Cuts))
 	if f.Decisions.Draw(2) == 1 {
-		f.calmUntil = end // or something else would soon take its place
+		f.calmUntil = end // Otherwise, the next fault would soon replace this cut.
 	}
 }
 
-// stallLinks holds up everything to, from or between servers.
+// stallLinks holds back messages for a while: all messages from one server, all messages to one server, or the messages
+// from one server to some of its peers.
 func (f *Faults) stallLinks() {
 	f.Coverage[coverage.LinkStalls]++
 	until := f.Now + f.FaultLength()
-	one := f.AnyServer().Slot
+	slot := f.AnyServer().Slot
 	kind := f.Decisions.Draw(3)
 	for other := range f.Count {
 		switch kind {
 		case 0:
-			f.Network.Links[one][other].StalledUntil = until
+			f.Network.Links[slot][other].StalledUntil = until
 		case 1:
-			f.Network.Links[other][one].StalledUntil = until
+			f.Network.Links[other][slot].StalledUntil = until
 		case 2:
 			if f.Decisions.Draw(4) == 3 {
-				f.Network.Links[one][other].StalledUntil = until
+				f.Network.Links[slot][other].StalledUntil = until
 			}
 		}
 	}

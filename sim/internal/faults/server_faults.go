@@ -6,20 +6,23 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// loseServer stops a server permanently, if the other servers are a quorum of every configuration
-// in use and none lacks entry data. It then counts as a voter that lacks data. The operator
-// pauses membership changes for a while, because the leader may still consider it alive and
-// accept a change that depends on it.
+// loseServer stops a server permanently, provided that the other servers are a quorum of every configuration in use,
+// and that no server lacks entry data. From then on, the damage limits count the lost server as a voter that lacks
+// data. The operator pauses membership changes for a while, because the leader may still consider the lost server
+// alive, and accept a change that depends on that server.
 func (f *Faults) loseServer() {
 	s := f.victim()
-	if !s.Up || f.DiskLossPending() || f.DamagedServers() > 0 || !f.ConfigurationSettled() || !f.IsSurvivingQuorum(f.Survivors()&^(1<<s.Slot)) {
+	if !s.Up || f.DiskLossPending() || f.DamagedServers() > 0 || !f.ConfigurationSettled() {
+		return
+	}
+	if others := f.Survivors() &^ (1 << s.Slot); !f.IsSurvivingQuorum(others) {
 		return
 	}
 	f.CountRare(coverage.ServerLostForGood)
 	f.Tracef(&s.Process, "ends for good")
 	s.EndProcess()
 	s.Disk.Crash()
-	s.Boot++ // nothing starts it again
+	s.Boot++ // This invalidates the events that are queued for the old process.
 	s.Dead = true
 	from := s.ID
 	f.DropMessages(func(_ *events.Event, m *raft.Message) bool { return m.From.ID == from })
@@ -27,8 +30,8 @@ func (f *Faults) loseServer() {
 	f.UnknownUntil = f.Now + 4*f.Options.ElectionTimeout
 }
 
-// restoreOldDisk restores an earlier copy of a server's disk, which counts as losing the disk
-// (damage limit 3). Other servers may crash at the same time.
+// restoreOldDisk rolls a server's disk back to an earlier copy, or lets the server rejoin with an empty disk under its
+// old incarnation. Both count as losing the disk (damage limit 3). Other servers may crash at the same time.
 func (f *Faults) restoreOldDisk() {
 	s := f.AnyServer()
 	for range f.Count {
@@ -38,14 +41,14 @@ func (f *Faults) restoreOldDisk() {
 		s = f.Servers[(int(s.Slot)+1)%f.Count]
 	}
 	old := s.OldCopyCheck.DiskCopy
-	repeats := f.Decisions.Draw(4) == 3
-	if repeats {
+	rejoinsEmpty := f.Decisions.Draw(4) == 3
+	if rejoinsEmpty {
 		old = s.EmptyDiskCopy()
 	}
 	if old == nil || old.Members == 0 || !s.Intact() || s.Dead || !f.ToleratesDiskLoss() {
 		return
 	}
-	if repeats {
+	if rejoinsEmpty {
 		f.CountRare(coverage.IncarnationRepeated)
 		f.Tracef(&s.Process, "has an empty disk, and joins as the member that it was")
 	} else {
@@ -63,16 +66,16 @@ func (f *Faults) restoreOldDisk() {
 	s.RestartFromDiskCopy(old)
 }
 
-// PowerFailureAfterAnswer sometimes cuts the power right after a command is acknowledged, when it
-// matters most.
+// PowerFailureAfterAnswer sometimes cuts the power right after a command is acknowledged, which loses the command if it
+// was acknowledged before it was durable.
 func (f *Faults) PowerFailureAfterAnswer() {
 	if f.Healed || !f.Decisions.Chance(f.Options.PowerFailureOnAnswer) {
 		return
 	}
-	f.Queue.Push(events.Event{At: f.Now, Kind: events.Fault, Value: powerFails})
+	f.schedule(f.Now, cutPower)
 }
 
-// crashServer crashes a server, at once or between two effects of a step to come.
+// crashServer crashes a server, either at once or just before one of its next 12 writes and messages.
 func (f *Faults) crashServer() {
 	s := f.victim()
 	if !s.Up {
@@ -85,8 +88,8 @@ func (f *Faults) crashServer() {
 	s.Crash()
 }
 
-// pauseServer stops a server for a while, with or without its clock. A paused leader may be asked
-// for a read as soon as it continues.
+// pauseServer suspends a server for a while, which also stops some clocks. A read may be scheduled for the moment at
+// which the server resumes, because a paused leader does not yet know that it was deposed.
 func (f *Faults) pauseServer() {
 	s := f.victim()
 	if !s.Up {
@@ -106,7 +109,7 @@ func (f *Faults) pauseServer() {
 	}
 }
 
-// slowServer makes all messages to a server take longer.
+// slowServer makes all messages to a server take longer for a while.
 func (f *Faults) slowServer() {
 	f.Coverage[coverage.SlowNodes]++
 	s := f.victim()
@@ -114,9 +117,9 @@ func (f *Faults) slowServer() {
 	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: EndSlowServer, Server: s.Slot})
 }
 
-// wipeServer wipes a server's disk. While its old incarnation is a voter, that is a permanent
-// failure. So only one disk is wiped at a time, and only if fewer than half of the voters then
-// lack data.
+// wipeServer wipes a server's disk. As long as the server's old incarnation is a voter, the cluster has permanently
+// lost that voter. Therefore only one disk is wiped at a time, and only if fewer than half of the voters then lack
+// data.
 func (f *Faults) wipeServer() {
 	if !f.ToleratesDiskLoss() {
 		return

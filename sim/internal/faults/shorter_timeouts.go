@@ -1,7 +1,8 @@
 package faults
 
-// shortenTimeouts restarts the leader's followers with a shorter election timeout. The worst case for a lease is a leader
-// that is cut off meanwhile: it does not learn of the new timeout, and continues to serve reads.
+// shortenTimeouts restarts the leader's followers with a shorter election timeout. The worst case for a lease is a
+// leader that is partitioned at the same time, because that leader does not learn of the new timeout and continues to
+// serve reads.
 func (f *Faults) shortenTimeouts() {
 	leader := f.Leader
 	if leader == nil {

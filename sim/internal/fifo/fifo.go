@@ -8,7 +8,10 @@ type Queue[T any] struct {
 }
 
 // Reset removes all items.
-func (q *Queue[T]) Reset() { q.Items, q.head = q.Items[:0], 0 }
+func (q *Queue[T]) Reset() {
+	q.Items = q.Items[:0]
+	q.head = 0
+}
 
 // Waiting are the items in the queue, the oldest first.
 func (q *Queue[T]) Waiting() []T { return q.Items[q.head:] }

@@ -69,7 +69,9 @@ func (m *Machine) Apply(e *raft.Entry) {
 	response := m.sessions.Apply(e.Index, CommandOf(e.Data))
 	m.Hash = runhash.MixBytes(m.Hash, response)
 	a := &m.Recent[e.Index%RecentMax]
-	a.Index, a.State, a.Length = e.Index, m.Result(), copy(a.Response[:], response)
+	a.Index = e.Index
+	a.State = m.Result()
+	a.Length = copy(a.Response[:], response)
 }
 
 // CommandOf returns the command in an entry's data, without filler.

@@ -64,7 +64,8 @@ func (p *packets) Release(handle uint32) {
 // fill copies a payload, so that the packet shares no memory.
 func (p *Packet) fill(payload *raft.Payload) {
 	p.Payload = raft.Payload{}
-	p.entries, p.bytes = p.entries[:0], p.bytes[:0]
+	p.entries = p.entries[:0]
+	p.bytes = p.bytes[:0]
 	if payload == nil {
 		return
 	}

@@ -120,7 +120,8 @@ func (c *call) read() {
 
 // compact takes a snapshot and cuts the log at it.
 func (c *call) compact() {
-	s, w := c.server, &c.cluster.simulation
+	s := c.server
+	w := &c.cluster.simulation
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if stored.Snapshot.Index == s.Machine.Index {
@@ -182,7 +183,8 @@ func (c *call) poll() {
 }
 
 func (c *call) pollProposal() {
-	s, p := c.server, &c.proposal
+	s := c.server
+	p := &c.proposal
 	fate := s.Driver.Node().Fate(p.Index, p.Term)
 	if fate == raft.Pending || fate == raft.Committed && s.Machine.Index < p.Index {
 		return

@@ -64,7 +64,8 @@ func (s *ShrunkFailure) Counterfactuals(c context.Context) []Counterfactual {
 		}
 	}
 	for _, lost := range s.lost() {
-		m, step := lost.Message, int(lost.Step)
+		m := lost.Message
+		step := int(lost.Step)
 		arrives := trace.Action{
 			Kind: events.Names[events.Deliver], Server: uint8(m.To), Value: m.ID, From: uint8(m.From), Message: m.Kind,
 			Term: m.Term, Index: m.Index, Last: m.Last,
@@ -132,6 +133,7 @@ func (s *ShrunkFailure) Nearest(all []Counterfactual) *trace.Tape {
 	})
 	result := simulation.Perform(*options.Internal(&s.Options), nearest.actions)
 	t := result.Tape()
-	t.Seed, t.Actions = s.Seed, nearest.actions
+	t.Seed = s.Seed
+	t.Actions = nearest.actions
 	return &t
 }

@@ -23,7 +23,11 @@ type Batch struct {
 	Bytes       uint64
 }
 
-func (l *Layout) reset() { l.Batches, l.durable, l.Syncing = l.Batches[:0], 0, 0 }
+func (l *Layout) reset() {
+	l.Batches = l.Batches[:0]
+	l.durable = 0
+	l.Syncing = 0
+}
 
 // submitted records a batch about to be written. It replaces batches that a crash has cut off.
 func (l *Layout) submitted(o *wal.Operation) {
@@ -83,6 +87,7 @@ func (b *Batch) RedundantHeader() uint64 {
 
 // keepsHeaderCopy reports whether damage at an offset leaves a good copy of the header.
 func (b *Batch) keepsHeaderCopy(offset uint64) bool {
-	body, second := b.Offset+b.HeaderBytes, b.Offset+b.Bytes-b.HeaderBytes
+	body := b.Offset + b.HeaderBytes
+	second := b.Offset + b.Bytes - b.HeaderBytes
 	return offset >= body && offset < second || offset >= b.RedundantHeader() && offset < b.RedundantHeader()+b.HeaderBytes
 }

@@ -52,7 +52,9 @@ type Host interface {
 
 // Format gives the disk an empty store.
 func (d *Disk) Format(o *options.Options) {
-	d.Queue, d.Blocks, d.Flash = nil, nil, nil
+	d.Queue = nil
+	d.Blocks = nil
+	d.Flash = nil
 	if o.Store != options.LogStore {
 		d.Wal = nil
 	}
@@ -92,7 +94,11 @@ func (d *Disk) resetReference() {
 	d.DurableLog.Reset()
 	d.Pending.Reset()
 	d.PendingEntries.Reset()
-	d.Number, d.HungUntil, d.LostBodies, d.Acknowledged, d.Unrecoverable = 0, 0, d.LostBodies[:0], 0, false
+	d.Number = 0
+	d.HungUntil = 0
+	d.LostBodies = d.LostBodies[:0]
+	d.Acknowledged = 0
+	d.Unrecoverable = false
 }
 
 // Wipe empties the store.

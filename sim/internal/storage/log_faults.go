@@ -129,9 +129,11 @@ func (s *LogStore) ChooseUnusedByte() *device.Location {
 		return nil
 	}
 	last := &s.Layout.Batches[n-1]
-	file, from := last.File, last.Offset+last.Bytes
+	file := last.File
+	from := last.Offset + last.Bytes
 	if s.Draw(2) == 1 {
-		file.Number, from = file.Number+1, 0
+		file.Number = file.Number + 1
+		from = 0
 	}
 	size, err := s.Device.Size(file)
 	if err != nil || size <= from {

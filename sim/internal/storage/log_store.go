@@ -70,7 +70,9 @@ func (s *LogStore) format() {
 		s.Device = device.New(device.Options{}, s)
 	}
 	s.Layout.reset()
-	s.SlowUntil, s.Misdirected, s.Stale = 0, device.Location{}, device.Location{}
+	s.SlowUntil = 0
+	s.Misdirected = device.Location{}
+	s.Stale = device.Location{}
 	s.Device.Reset(device.Options{SectorBytes: logBlockBytes, Fates: fates(o)})
 	s.open()
 }
@@ -95,14 +97,21 @@ func fates(o *options.Options) (fates device.Fate) {
 // open opens what is on the device, and updates the reference logs to what was kept.
 // A log that can't be opened says why.
 func (s *LogStore) open() {
-	d, w := s.disk, s.run
-	s.endMarkerDue, s.Taking, s.Tears, s.MisdirectNext, s.Touched, s.Refusal = false, false, false, false, false, nil
+	d := s.disk
+	w := s.run
+	s.endMarkerDue = false
+	s.Taking = false
+	s.Tears = false
+	s.MisdirectNext = false
+	s.Touched = false
+	s.Refusal = nil
 	s.Layout.Syncing = 0 // operations are numbered anew
 	var report *wal.Report
 	for failures := 0; ; failures++ {
 		log, found, err := wal.Open(s.Options, s.Device, s)
 		if err == nil {
-			s.Log, report = log, found
+			s.Log = log
+			report = found
 			break
 		}
 		if errors.As(err, &s.Refusal) {
@@ -120,7 +129,8 @@ func (s *LogStore) open() {
 		w.Tracef(s.owner, "has half a write at the end of its log, and leaves it out")
 	}
 	w.Coverage[coverage.RepairedHeaders] += report.Copies
-	d.Storage, d.Unrecoverable = s.Log, false
+	d.Storage = s.Log
+	d.Unrecoverable = false
 	d.advance()
 	s.checkRecovery(d, report)
 }
@@ -196,7 +206,8 @@ func (s *LogStore) Submit(o wal.Operation) {
 
 // schedule has an operation be complete some time later. A sync takes the longest.
 func (s *LogStore) schedule(o *wal.Operation) {
-	w, server := s.run, s.owner
+	w := s.run
+	server := s.owner
 	delay := w.Options.DiskDelayMin / 4
 	if o.Kind == wal.Sync || o.Kind == wal.SyncDirectory {
 		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax) + w.SlownessOf(server).Sync
@@ -272,7 +283,8 @@ func (s *LogStore) wrote() {
 
 func (s *LogStore) markEndSoon() {
 	s.endMarkerDue = true
-	w, server := s.run, s.owner
+	w := s.run
+	server := s.owner
 	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, s.wroteAt+endMarkerAfter), Kind: events.EndMarker, Server: server.Slot, Boot: server.Boot})
 }
 
@@ -297,7 +309,10 @@ func (s *LogStore) MarkLogEnd() {
 
 // AwaitSnapshot keeps a snapshot until it is durable and can be passed to the driver.
 func (s *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
-	s.Taking, s.Taken, s.Through, s.Since = true, *taken, through, s.run.Now
+	s.Taking = true
+	s.Taken = *taken
+	s.Through = through
+	s.Since = s.run.Now
 }
 
 // VerifyEntries checks that all entries read back as written, except those whose bodies are known

@@ -144,7 +144,9 @@ func (w *Workload) requestTimeout() uint64 {
 // beginCommand has an idle client begin an operation. It returns false if the registers it
 // would like are too busy.
 func (w *Workload) beginCommand(c *Client) bool {
-	c.Since, c.Attempts, c.proposed = w.Now, 0, 0
+	c.Since = w.Now
+	c.Attempts = 0
+	c.proposed = 0
 	c.Serial++
 	if c.Session == 0 {
 		c.Doing = opening
@@ -155,16 +157,19 @@ func (w *Workload) beginCommand(c *Client) bool {
 		return false
 	}
 	w.counter++
-	c.Doing, c.where = Commanding, where
+	c.Doing = Commanding
+	c.where = where
 	c.Sequence++
 	c.Input = linearizability.RegisterInput{Kind: linearizability.Write, Value: w.counter}
 	switch w.Decisions.Draw(4) {
 	case 1:
 		if w.History.blind[where] < blindMax {
-			c.Input.Kind, c.Input.Value = linearizability.Add, 1+w.Decisions.Draw(8)
+			c.Input.Kind = linearizability.Add
+			c.Input.Value = 1 + w.Decisions.Draw(8)
 		}
 	case 2, 3:
-		c.Input.Kind, c.Input.Expected = linearizability.CompareAndSwap, w.History.last[where]
+		c.Input.Kind = linearizability.CompareAndSwap
+		c.Input.Expected = w.History.last[where]
 	}
 	w.Invoke(c)
 	return true
@@ -191,7 +196,8 @@ func (w *Workload) chooseRegister() uint8 {
 
 // Put writes a client's command.
 func (c *Client) Put(into []byte) int {
-	command, length := into[session.HeaderBytes:], 0
+	command := into[session.HeaderBytes:]
+	length := 0
 	switch c.Input.Kind {
 	case linearizability.Write:
 		length = register.PutWrite(command, c.where, c.Input.Value)
@@ -236,7 +242,9 @@ func (w *Workload) Answered(c *Client, serial uint64, response []byte) bool {
 	status, id, wrapped := session.ParseResponse(response)
 	switch {
 	case status == session.Opened && c.Doing == opening:
-		c.Session, c.Sequence, c.Doing = id, 0, Idle
+		c.Session = id
+		c.Sequence = 0
+		c.Doing = Idle
 		w.Coverage[coverage.OpenedSessions]++
 	case status == session.Done && c.Doing == Commanding:
 		w.handleDone(c, wrapped)
@@ -286,7 +294,8 @@ func (w *Workload) handleSessionEnded(c *Client) {
 	} else {
 		w.History.close(c.where)
 	}
-	c.Session, c.Doing = 0, Idle
+	c.Session = 0
+	c.Doing = Idle
 }
 
 // closeAbandoned records that a client's abandoned commands can no longer take effect.

@@ -61,7 +61,8 @@ func (w *Workload) customClientsAct(s *cluster.Server) {
 		return
 	}
 	w.proposers = w.proposers[:0]
-	count, bytes := w.Decisions.Between(1, uint64(w.Options.BatchMax)), 0
+	count := w.Decisions.Between(1, uint64(w.Options.BatchMax))
+	bytes := 0
 	for range w.Clients {
 		if uint64(len(w.proposers)) == count {
 			break
@@ -100,7 +101,8 @@ func (w *Workload) continueCustom(c *Client) {
 		w.Coverage[coverage.Retries]++
 		return
 	}
-	c.Since, c.Attempts = w.Now, 0
+	c.Since = w.Now
+	c.Attempts = 0
 	c.Serial++
 	if c.customLost == 0 && w.Decisions.Draw(sessionLength) == sessionLength-1 {
 		c.Session = 0
@@ -192,7 +194,8 @@ func (w *Workload) abandonCustom(c *Client) {
 func (w *Workload) handleCustomSessionEnded(c *Client) {
 	w.abandonCustom(c)
 	w.closeAbandonedCustom(c)
-	c.Session, c.Doing = 0, Idle
+	c.Session = 0
+	c.Doing = Idle
 }
 
 // closeAbandonedCustom notes that what a client has lost can take effect no more.

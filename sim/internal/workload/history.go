@@ -36,9 +36,14 @@ type history struct {
 func (h *history) reset() {
 	for i := range h.operations {
 		h.operations[i] = h.operations[i][:0]
-		h.opened[i], h.stretch[i], h.alone[i], h.blind[i], h.last[i] = 0, 0, false, 0, 0
+		h.opened[i] = 0
+		h.stretch[i] = 0
+		h.alone[i] = false
+		h.blind[i] = 0
+		h.last[i] = 0
 	}
-	h.stamps, h.lost = 0, 0
+	h.stamps = 0
+	h.lost = 0
 }
 
 // stamp is a time that differs from all before.
@@ -73,7 +78,8 @@ func (h *history) Complete(c *Client, out linearizability.RegisterOutput) {
 	if h.alone[c.where] {
 		h.stretch[c.where] = 0
 	}
-	h.blind[c.where], h.last[c.where] = 0, out.Value
+	h.blind[c.where] = 0
+	h.last[c.where] = out.Value
 	h.add(c, linearizability.RegisterOperation{Returned: h.stamp(), Output: out})
 	h.close(c.where)
 }
@@ -94,7 +100,9 @@ func (h *history) closeAbandoned(where uint8, at int) {
 }
 
 func (h *history) add(c *Client, o linearizability.RegisterOperation) {
-	o.Client, o.Invoked, o.Input = c.Number, c.invoked, c.Input
+	o.Client = c.Number
+	o.Invoked = c.invoked
+	o.Input = c.Input
 	h.operations[c.where] = append(h.operations[c.where], o)
 }
 

@@ -100,7 +100,9 @@ type request struct {
 func (w *Workload) delayRequest(c *Client, command []byte) {
 	w.Late = slices.Grow(w.Late, 1)[:len(w.Late)+1]
 	r := &w.Late[len(w.Late)-1]
-	r.client, r.serial, r.data = c.Number, c.Serial, append(r.data[:0], command...)
+	r.client = c.Number
+	r.serial = c.Serial
+	r.data = append(r.data[:0], command...)
 	at := w.Now + w.Decisions.Between(0, 4*w.Options.ElectionTimeout)
 	w.Queue.Push(events.Event{At: at, Kind: events.Request, Value: uint64(len(w.Late) - 1)})
 	c.Attempts++
@@ -210,7 +212,10 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 
 func (w *Workload) beginRead(c *Client, where uint8) {
 	c.Serial++
-	c.Doing, c.where, c.Since, c.retryAt = reading, where, w.Now, w.Now+w.requestTimeout()
+	c.Doing = reading
+	c.where = where
+	c.Since = w.Now
+	c.retryAt = w.Now + w.requestTimeout()
 	c.Input = linearizability.RegisterInput{Kind: linearizability.Read}
 	w.Invoke(c)
 }
@@ -342,7 +347,8 @@ func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 func (w *Workload) DropRequests(s *cluster.Server) {
 	r := &w.Requests[s.Slot]
 	r.Proposals.Reset()
-	r.StaleTerm, r.Queries = r.StaleTerm[:0], r.Queries[:0]
+	r.StaleTerm = r.StaleTerm[:0]
+	r.Queries = r.Queries[:0]
 }
 
 // ReadAtNewLeader has a client read at a server that has just been elected.

@@ -11,7 +11,8 @@ import (
 func (w *Workload) traceClient(kind trace.EventKind, c *Client, text string) {
 	e := w.Event(kind, nil)
 	number := uint32(c.Number)
-	e.Client, e.Text = &number, text
+	e.Client = &number
+	e.Text = text
 	w.Emit(&e)
 }
 

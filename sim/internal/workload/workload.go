@@ -43,9 +43,15 @@ type Workload struct {
 
 // Reset prepares the clients for a run with the cluster's options.
 func (w *Workload) Reset(c *cluster.Cluster, f *faults.Faults, l *invariants.Checker) {
-	w.Cluster, w.faults, w.invariants = c, f, l
-	w.Quiet, w.askDeposed, w.counter = false, false, 0
-	w.Custom, w.customLost, w.customAnswers = nil, 0, 0
+	w.Cluster = c
+	w.faults = f
+	w.invariants = l
+	w.Quiet = false
+	w.askDeposed = false
+	w.counter = 0
+	w.Custom = nil
+	w.customLost = 0
+	w.customAnswers = 0
 	w.resetClients()
 }
 
@@ -57,7 +63,10 @@ func (w *Workload) resetClients() {
 	for i := range w.Clients {
 		w.Clients[i] = Client{Number: i, lost: w.Clients[i].lost[:0], command: w.Clients[i].command[:0]}
 	}
-	w.Turn, w.readTurn, w.Searches, w.Undecided = 0, 0, 0, 0
+	w.Turn = 0
+	w.readTurn = 0
+	w.Searches = 0
+	w.Undecided = 0
 	w.Late = w.Late[:0]
 	w.History.reset()
 	w.witness.Reset(register.Registers)
