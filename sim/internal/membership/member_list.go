@@ -5,14 +5,14 @@ import "github.com/driftless-raft/driftless/raft"
 // Voters are a configuration's voters.
 func Voters(c *raft.Configuration) []raft.Member {
 	r := List(c)
-	return r.Voters[:r.V]
+	return r.Voters[:r.VoterCount]
 }
 
 // A MemberList is a configuration as an operator edits it: two lists of members.
 type MemberList struct {
-	Voters   [raft.MaxMembers]raft.Member
-	Learners [raft.MaxMembers]raft.Member
-	V, L     int // how many there are of each
+	Voters                   [raft.MaxMembers]raft.Member
+	Learners                 [raft.MaxMembers]raft.Member
+	VoterCount, LearnerCount int // how many there are of each
 }
 
 // List lists a configuration's members.
@@ -30,35 +30,35 @@ func List(c *raft.Configuration) MemberList {
 }
 
 // AddVoter adds a voter at the end.
-func (l *MemberList) AddVoter(m raft.Member) { l.Voters[l.V] = m; l.V++ }
+func (l *MemberList) AddVoter(m raft.Member) { l.Voters[l.VoterCount] = m; l.VoterCount++ }
 
 // AddLearner adds a learner at the end.
-func (l *MemberList) AddLearner(m raft.Member) { l.Learners[l.L] = m; l.L++ }
+func (l *MemberList) AddLearner(m raft.Member) { l.Learners[l.LearnerCount] = m; l.LearnerCount++ }
 
 // DropVoter removes a voter by its place.
 func (l *MemberList) DropVoter(i int) raft.Member {
 	m := l.Voters[i]
-	copy(l.Voters[i:], l.Voters[i+1:l.V])
-	l.V--
+	copy(l.Voters[i:], l.Voters[i+1:l.VoterCount])
+	l.VoterCount--
 	return m
 }
 
 // DropLearner removes a learner by its place.
 func (l *MemberList) DropLearner(i int) raft.Member {
 	m := l.Learners[i]
-	copy(l.Learners[i:], l.Learners[i+1:l.L])
-	l.L--
+	copy(l.Learners[i:], l.Learners[i+1:l.LearnerCount])
+	l.LearnerCount--
 	return m
 }
 
 // Has reports whether any incarnation of a server is listed.
 func (l *MemberList) Has(id raft.ID) bool {
-	for i := range l.V {
+	for i := range l.VoterCount {
 		if l.Voters[i].ID == id {
 			return true
 		}
 	}
-	for i := range l.L {
+	for i := range l.LearnerCount {
 		if l.Learners[i].ID == id {
 			return true
 		}
@@ -69,13 +69,13 @@ func (l *MemberList) Has(id raft.ID) bool {
 // Configuration is the configuration to ask a leader for.
 func (l *MemberList) Configuration() raft.Configuration {
 	var c raft.Configuration
-	for i := range l.V {
+	for i := range l.VoterCount {
 		c.Members[i] = l.Voters[i]
 		c.Voters |= 1 << i
 	}
-	for i := range l.L {
-		c.Members[l.V+i] = l.Learners[i]
-		c.Learners |= 1 << (l.V + i)
+	for i := range l.LearnerCount {
+		c.Members[l.VoterCount+i] = l.Learners[i]
+		c.Learners |= 1 << (l.VoterCount + i)
 	}
 	return c
 }

@@ -296,9 +296,9 @@ func (s *Simulation) playMembers() {
 	var r membership.MemberList
 	for _, server := range s.Servers[:s.Count] {
 		switch part := s.Decisions.Draw(3); {
-		case part == 1 && r.V+r.L < raft.MaxMembers:
+		case part == 1 && r.VoterCount+r.LearnerCount < raft.MaxMembers:
 			r.AddVoter(server.Member)
-		case part == 2 && r.V+r.L < raft.MaxMembers:
+		case part == 2 && r.VoterCount+r.LearnerCount < raft.MaxMembers:
 			r.AddLearner(server.Member)
 		}
 	}

@@ -242,7 +242,7 @@ var violations = []struct {
 		leader.Machine.Format(8)
 		leader.Machine.Index = index
 		for at := range uint8(register.Registers) {
-			sim.Workload.ServeRead(leader, &workload.Query{Where: at, Point: raft.ReadPoint{Mode: raft.Stale}})
+			sim.Workload.ServeRead(leader, &workload.Query{Register: at, Point: raft.ReadPoint{Mode: raft.Stale}})
 		}
 	}},
 	{"a history that nothing explains", "linearizability", func(sim *Simulation, _, _ *cluster.Server) {

@@ -100,19 +100,19 @@ func (w *Workload) changeMembers(s *cluster.Server) {
 	removing := !w.DiskLossPending() && w.DamagedServers() == 0
 	switch w.Decisions.Draw(8) {
 	case 0, 1: // a new learner
-		if other := w.AnyServer(); !r.Has(other.ID) && !other.Dead && r.V+r.L < raft.MaxMembers {
+		if other := w.AnyServer(); !r.Has(other.ID) && !other.Dead && r.VoterCount+r.LearnerCount < raft.MaxMembers {
 			r.AddLearner(other.Member)
 		}
 	case 2, 3: // learners become voters
-		for r.L > 0 {
+		for r.LearnerCount > 0 {
 			r.AddVoter(r.DropLearner(0))
 		}
 	case 4: // a voter leaves
-		if removing && r.V > fewest {
-			r.DropVoter(int(w.Decisions.Draw(uint64(r.V))))
+		if removing && r.VoterCount > fewest {
+			r.DropVoter(int(w.Decisions.Draw(uint64(r.VoterCount))))
 		}
 	case 5: // several at once: learners take the place of voters, who become learners
-		for count := r.L; removing && count > 0 && r.V > 0; count-- {
+		for count := r.LearnerCount; removing && count > 0 && r.VoterCount > 0; count-- {
 			r.AddVoter(r.DropLearner(0))
 			if w.Decisions.Draw(2) == 1 {
 				r.AddLearner(r.DropVoter(0))
@@ -121,15 +121,15 @@ func (w *Workload) changeMembers(s *cluster.Server) {
 			}
 		}
 	case 6: // the leader removes itself
-		for i := range r.V {
-			if removing && r.Voters[i] == s.Member && r.V > fewest {
+		for i := range r.VoterCount {
+			if removing && r.Voters[i] == s.Member && r.VoterCount > fewest {
 				r.DropVoter(i)
 				break
 			}
 		}
 	case 7: // a learner leaves
-		if r.L > 0 {
-			r.DropLearner(int(w.Decisions.Draw(uint64(r.L))))
+		if r.LearnerCount > 0 {
+			r.DropLearner(int(w.Decisions.Draw(uint64(r.LearnerCount))))
 		}
 	}
 	w.Change(s, &r)
@@ -160,17 +160,17 @@ func (w *Workload) replaceLostMember(leader *cluster.Server) {
 	if configuration.Outgoing != 0 || index > leader.Driver.Node().Commit() {
 		return
 	}
-	for i := range r.V {
+	for i := range r.VoterCount {
 		if r.Voters[i] == old {
 			r.DropVoter(i)
-			if r.V+r.L+1 < raft.MaxMembers { // else there is no slot for both
+			if r.VoterCount+r.LearnerCount+1 < raft.MaxMembers { // else there is no slot for both
 				r.AddLearner(w.Find(old.ID).Member)
 			}
 			w.Change(leader, &r)
 			return
 		}
 	}
-	for i := range r.L {
+	for i := range r.LearnerCount {
 		if r.Learners[i] == old {
 			r.Learners[i] = w.Find(old.ID).Member
 			w.Change(leader, &r)
@@ -192,7 +192,7 @@ func (w *Workload) repairMembership(s *cluster.Server) {
 		return
 	}
 	r := membership.List(configuration)
-	if r.V >= 3 || r.L == 0 {
+	if r.VoterCount >= 3 || r.LearnerCount == 0 {
 		return
 	}
 	r.AddVoter(r.DropLearner(0))

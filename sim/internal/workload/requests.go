@@ -27,12 +27,12 @@ type Proposal struct {
 
 // A Query is a read that a client waits for.
 type Query struct {
-	Point  raft.ReadPoint
-	Floor  raft.Index // what had been acknowledged to any client when it began
-	At     uint64     // and when that was
-	Where  uint8      // the register
-	client *Client    // nil: none in particular
-	serial uint64     // of the client's operation
+	Point    raft.ReadPoint
+	Floor    raft.Index // what had been acknowledged to any client when it began
+	At       uint64     // and when that was
+	Register uint8      // the register
+	client   *Client    // nil: none in particular
+	serial   uint64     // of the client's operation
 }
 
 // requests are what clients wait for at one server.
@@ -188,7 +188,7 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 	point, refusal := s.Driver.Read(mode)
 	switch refusal.Code {
 	case raft.OK:
-		q := Query{Point: point, Floor: floor, At: w.Now, Where: where, client: c}
+		q := Query{Point: point, Floor: floor, At: w.Now, Register: where, client: c}
 		if c != nil {
 			if w.Custom == nil {
 				w.beginRead(c, where)
@@ -267,7 +267,7 @@ func (w *Workload) Answer(s *cluster.Server) {
 		case raft.ReadLost:
 			w.Coverage[coverage.LostReads]++
 			if q.waits() && w.Custom == nil { // a custom client asks again
-				w.History.close(q.Where)
+				w.History.close(q.Register)
 				q.client.Doing = Idle
 			}
 		}
@@ -320,14 +320,14 @@ func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 		w.serveCustom(s, q)
 		return
 	}
-	value := s.Machine.Read(q.Where)
+	value := s.Machine.Read(q.Register)
 	fresh := w.IsLinearizable(q.Point.Mode)
 	floor := uint64(0)
 	if q.client != nil && fresh {
 		floor = q.client.floor
 	}
 	if w.Options.CheckHistories && (q.client == nil || q.waits()) {
-		w.failIfBroken(w.witness.Saw(floor, uint64(s.Machine.Index), int(q.Where), value, !fresh))
+		w.failIfBroken(w.witness.Saw(floor, uint64(s.Machine.Index), int(q.Register), value, !fresh))
 	}
 	if !q.waits() {
 		return
@@ -339,7 +339,7 @@ func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 	if fresh {
 		w.History.Complete(q.client, linearizability.RegisterOutput{Value: value})
 	} else {
-		w.History.close(q.Where)
+		w.History.close(q.Register)
 	}
 }
 
