@@ -15,13 +15,14 @@ import (
 )
 
 type (
-	// Options configure a run. sim/internal/options/options.go explains them.
+	// Options configure a run. The fields are documented in sim/internal/options/options.go.
 	Options = options.Released
-	// A StoreKind is one of the stores that nodes keep their logs in.
+	// A StoreKind selects the storage implementation in which the nodes keep their logs.
 	StoreKind = options.StoreKind
 )
 
-// The kinds of stores.
+// These are the kinds of stores. BlockStore is synchronous and QueueStore is asynchronous. LogStore is the servers'
+// write-ahead log on a simulated disk, and FlashStore is the boards' log on simulated flash memory.
 const (
 	BlockStore = options.BlockStore
 	QueueStore = options.QueueStore
@@ -55,7 +56,7 @@ type (
 	RareEventCount = coverage.RareCount
 )
 
-// The classes of rules.
+// These are the values of [Class].
 const (
 	Invariant = rules.Invariant
 	Outcome   = rules.Outcome
@@ -63,9 +64,9 @@ const (
 )
 
 var (
-	// Rules are all that a run can break.
+	// Rules maps the name of every invariant to its class.
 	Rules = rules.Classes
-	// CoverageNames names what Coverage counts.
+	// CoverageNames holds the name of each counter in [Coverage].
 	CoverageNames = coverage.Names
 )
 
@@ -81,10 +82,11 @@ func Trace(seed uint64, o Options, emit func(*trace.Event)) Result {
 // speed measures the cost of an idle cluster.
 func Idle(seconds uint64) Result { return simulation.Idle(seconds) }
 
-// Sweep runs the seeds from first to last on all processors, each with the options that expand
-// gives it, such as those of [OptionsFromSeed]; some twice, to see that they come out the same. Each result
-// is given to watch, if that is not nil, in the order of the seeds; watch returns false to stop, as
-// does the end of the context.
+// Sweep runs the seeds from first to last on all CPUs. expand returns the options for a seed, usually from
+// [OptionsFromSeed], and is called concurrently. Some seeds are run twice to check that runs are deterministic.
+//
+// If watch is not nil, it receives each result in the order of the seeds. The sweep stops early when watch returns
+// false or the context ends.
 func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) Options, watch func(*Result) bool) Summary {
 	internal := func(seed uint64) options.Options { return *options.Internal(new(expand(seed))) }
 	return simulation.Sweep(ctx, first, last, internal, watch)
@@ -97,8 +99,8 @@ type (
 	WorkloadRun = workload.Run
 )
 
-// RunWorkload runs one seed with a state machine and clients of a test's own. Options.Clients is the
-// number of its clients, and Options.SnapshotBytes must be enough for its state.
+// RunWorkload runs one seed with a custom state machine and custom clients. Options.Clients is the number of clients,
+// and Options.SnapshotBytes must be large enough for the state machine's snapshot.
 func RunWorkload(seed uint64, o Options, custom Workload) Result {
 	return simulation.RunCustom(seed, *options.Internal(&o), custom)
 }
@@ -107,7 +109,7 @@ type (
 	// An InteractiveRun is a run in which the caller can act on the cluster between any two events. The seed makes all
 	// other choices. Start an interactive run with [Play].
 	InteractiveRun = simulation.InteractiveRun
-	// An InFlightMessage is a message that is under way.
+	// An InFlightMessage is a message that was sent and has not arrived yet.
 	InFlightMessage = simulation.InFlightMessage
 	// ReplayOptions set where a replay stops and what it reports.
 	ReplayOptions = simulation.ReplayOptions
@@ -125,13 +127,12 @@ func Play(seed uint64, o Options, emit func(*trace.Event)) *InteractiveRun {
 // Replay runs a recording again. An invalid recording is an error, not a panic.
 func Replay(t *trace.Tape, p ReplayOptions) (*Replayed, error) { return simulation.Replay(t, p) }
 
-// Perform runs a list of actions, such as Shrink has found, with the given options.
+// Perform runs a list of actions, such as the result of [Shrink], with the given options.
 func Perform(o Options, actions []trace.Action) Result {
 	return simulation.Perform(*options.Internal(&o), actions)
 }
 
-// Heading is the first line of a trace of a recording; the tool is the version of the program that
-// writes it.
+// Heading returns the first line of a recording's trace. tool is the version of the binary that writes the trace.
 func Heading(t *trace.Tape, tool string) trace.Heading { return simulation.Heading(t, tool) }
 
 type (
@@ -149,7 +150,7 @@ func Shrink(ctx context.Context, failed *Result, limit time.Duration) (*ShrunkFa
 	return shrinking.Shrink(ctx, failed, limit)
 }
 
-// Reopen restores a result of Shrink from its recording.
+// Reopen restores a result of [Shrink] from its recording.
 func Reopen(t *trace.Tape) (*ShrunkFailure, error) { return shrinking.Reopen(t) }
 
 // A Runner runs the scenarios of the conformance suite, package contract, on simulated servers that use the real core

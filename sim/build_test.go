@@ -10,13 +10,13 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/wasi"
 )
 
-func TestWebAssemblyComesToTheSameHash(t *testing.T) {
+func TestWebAssemblyProducesTheSameHash(t *testing.T) {
 	slow.Test(t)
 	if testing.Short() {
-		t.Skip("what to compare with takes a while, too: go test without -short")
+		t.Skip("computing the expected hash takes a while: go test without -short")
 	}
-	output, err := wasi.Test(t, "TestThisMachineComesToTheHashOfAnother", map[string]string{expected: comparedHash(t)})
-	if err != nil || !strings.Contains(output, "--- PASS: TestThisMachine") {
+	output, err := wasi.Test(t, "TestThisPlatformProducesTheExpectedHash", map[string]string{hashVariable: comparedHash(t)})
+	if err != nil || !strings.Contains(output, "--- PASS: TestThisPlatform") {
 		t.Errorf("WebAssembly: %v\n%s", err, output)
 	}
 }

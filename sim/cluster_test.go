@@ -15,10 +15,10 @@ import (
 )
 
 var (
-	update        = flag.Bool("update", false, "write what the contract's scenarios come to into contract/results")
+	update        = flag.Bool("update", false, "write the results of the contract's scenarios to contract/results")
 	contractSeeds = flag.Uint64("contract.seeds", 0, "how many seeds each scenario runs with (default 1, with -tags=slow 5)")
 	contractBlind = flag.Bool("contract.blind", false,
-		"let the contract's scenarios notice what they can without the simulator's oracles")
+		"run the contract's scenarios without the simulator's invariant checks")
 )
 
 func TestTheContractHolds(t *testing.T) {

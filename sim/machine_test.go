@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-// expected passes the hash of the sweep below to another machine.
-const expected = "DRIFTLESS_SIM_HASH"
+// hashVariable is the environment variable that passes the expected hash to the test on another platform.
+const hashVariable = "DRIFTLESS_SIM_HASH"
 
-// compared are the seeds whose hash must be the same everywhere.
+// The seeds from comparedFirst to comparedLast must have the same hash on every platform.
 const comparedFirst, comparedLast = 1, 60
 
-// comparedHash is what the compared seeds come to here.
+// comparedHash runs the compared seeds on this platform, and describes their hash and counts.
 func comparedHash(t *testing.T) string {
 	t.Helper()
 	sum := Sweep(context.Background(), comparedFirst, comparedLast, func(seed uint64) Options {
@@ -25,12 +25,12 @@ func comparedHash(t *testing.T) string {
 	return fmt.Sprintf("%016x after %d messages, %d events and %d scans", sum.Hash, sum.Messages, sum.Events, sum.Scans)
 }
 
-func TestThisMachineComesToTheHashOfAnother(t *testing.T) {
-	want := os.Getenv(expected)
+func TestThisPlatformProducesTheExpectedHash(t *testing.T) {
+	want := os.Getenv(hashVariable)
 	if want == "" {
-		t.Skip("there is no other machine: TestWebAssemblyComesToTheSameHash runs this test on one")
+		t.Skip("no hash to compare with: TestWebAssemblyProducesTheSameHash runs this test in WebAssembly")
 	}
 	if found := comparedHash(t); found != want {
-		t.Errorf("seeds %d to %d come to %s, elsewhere to %s", comparedFirst, comparedLast, found, want)
+		t.Errorf("seeds %d to %d produce %s here, but %s on the other platform", comparedFirst, comparedLast, found, want)
 	}
 }

@@ -5,40 +5,44 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// An observer watches what servers do, and fails the run if a rule is broken.
+// An observer watches what servers do, and fails the run if they violate an invariant. Package invariants implements
+// it.
 type observer interface {
 	storage.Host
-	// Bootstrapped is called with the first configuration.
+	// Bootstrapped is called with the initial configuration.
 	Bootstrapped(*raft.Configuration)
-	// Recovered is called before a server starts on what a crash has left, Started when its
-	// node is rebuilt, and Crashing before its process ends.
+	// Recovered is called when a server's store has been opened, before its node starts.
 	Recovered(*Server)
+	// Started is called after a server's node has started.
 	Started(*Server)
+	// CountRareInCrash is called just before a server crashes.
 	CountRareInCrash(*Server)
-	// Stepped is called for each step of a node before its effects are carried out, and
-	// Settled afterwards.
+	// Stepped is called for each step of a node, before the step's effects are carried out.
 	Stepped(*Server, *raft.Input, *raft.Effects)
+	// Settled is called after the effects of a step have been carried out.
 	Settled(*Server)
-	// Sent is called for each message that leaves.
+	// Sent is called for each message that a server sends.
 	Sent(*Server, *raft.Message)
-	// Applied is called when a state machine has advanced, and reports whether it is the first to
-	// reach that index. SnapshotSaved is called with the digest of a saved state.
+	// Applied is called when a state machine has advanced, and reports whether it is the first to reach its index.
 	Applied(*Server) bool
+	// SnapshotSaved is called with the digest of each snapshot that a server takes.
 	SnapshotSaved(*Server, uint64)
 }
 
-// A workload is the clients and operators of a cluster.
+// A workload simulates the clients and the operator of a cluster. Package workload implements it.
 type workload interface {
-	// Answer resolves the requests that wait at a server. DropRequests discards them when it goes
-	// down.
+	// Answer responds to the requests that wait at a server, if their outcome is known.
 	Answer(*Server)
+	// DropRequests discards the requests that wait at a server, because the server has gone down.
 	DropRequests(*Server)
 	// Executed is called when an entry is applied for the first time.
 	Executed(*Server, *raft.Entry)
-	// Elected is called for a new leader, and ReadAtNewLeader when it can serve a read.
+	// Elected is called for each new leader.
 	Elected(*Server)
+	// ReadAtNewLeader sends a read to a leader right after its election.
 	ReadAtNewLeader(*Server)
-	// Transferring is called when a leader sends TimeoutNow. TransferToAny requests a transfer.
+	// Transferring is called when a leader sends TimeoutNow.
 	Transferring(*Server)
+	// TransferToAny asks a leader to transfer its leadership to another server.
 	TransferToAny(*Server)
 }

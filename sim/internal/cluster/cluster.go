@@ -1,8 +1,8 @@
-// Package cluster has the simulated servers, each the real core and driver with a disk, a clock and a
-// state machine, and delivers their messages.
+// Package cluster simulates servers and delivers their messages. Each server runs the real core and driver with a
+// simulated disk, clock and state machine.
 //
-// Servers report to an observer, which checks invariants, and to the users, which wait for
-// answers. The packages above provide both.
+// Servers report what they do to an observer, which checks the invariants, and to a workload, which simulates the
+// clients. Packages invariants and workload implement these two interfaces.
 package cluster
 
 import (
@@ -19,9 +19,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// previousReleaseSettings are those of servers that run the release before. The messages
-// are the same as yet; the earlier release knows no leases, and its messages and
-// chunks are smaller.
+// previousReleaseSettings returns the settings with which a server imitates the previous release in an upgrade
+// scenario. Such a server uses the same message format, but sends smaller messages and chunks, and has no lease reads
+// and no stall timeout.
 func previousReleaseSettings(now raft.Settings) raft.Settings {
 	now.MaxMessageBytes /= 4
 	now.MaxInflightBytes /= 4
@@ -32,46 +32,46 @@ func previousReleaseSettings(now raft.Settings) raft.Settings {
 	return now
 }
 
-// crashSteppingServer ends the process of the server that was about to make a step.
+// crashSteppingServer crashes the server that is recorded in Acting, which is taken to have caused a panic.
 func (c *Cluster) crashSteppingServer() {
 	if p := c.Acting; p != nil && p.Up {
 		c.Servers[p.Slot].Crash()
 	}
 }
 
-// A Cluster is the simulated servers and what connects them.
+// A Cluster holds the simulated servers and the network between them.
 type Cluster struct {
 	runstate.RunState
 	Network      network.Network
-	Servers      []*Server
+	Servers      []*Server // kept between runs; only the first Count belong to this run
 	Count        int
-	Leader       *Server // the last one elected, if it is still up
+	Leader       *Server // the elected leader with the highest term, which may have crashed since; or nil
 	Wiped        []wipedMember
-	Incarnations uint8 // of servers, counting those that lost their disk
+	Incarnations uint8 // the number of incarnations so far: one for each server, plus one for each wiped disk
 
-	Surviving  SurvivingQuorum // outside which all is broken for good
-	Unreplaced bool            // a member that lost its disk is not yet replaced
-	AnyDead    bool            // a server has ended for good
+	Surviving  SurvivingQuorum // the servers that were healed, if the others stay broken permanently
+	Unreplaced bool            // a member has lost its disk and has not been replaced yet
+	AnyDead    bool            // at least one server has failed permanently
 
 	observer observer
 	Workload workload
-	// Custom makes the state machine of a scenario or a custom workload for a server; or nil.
+	// Custom, if not nil, creates a server's state machine for a scenario or a custom workload.
 	Custom func(server int) statemachine.Machine
 
-	Sends          uint64 // messages sent
-	Messages       uint64 // and delivered
-	Steps          uint64 // of nodes in the present event
+	Sends          uint64 // the number of messages sent
+	Messages       uint64 // the number of messages delivered
+	Steps          uint64 // the number of node steps during the current event
 	Traced         tracedState
 	SnapshotBuffer []byte
 
-	// For what is tried on a copy of a node.
+	// DryRun and deliverCorrupted reuse these fields to run a step on a copy of a node.
 	copied  raft.Node
 	input   raft.Input
 	effects raft.Effects
 }
 
-// A wipedMember is what is known of a member whose disk was wiped: what it had made durable
-// and acknowledged still counts.
+// A wipedMember keeps the durable log of a member whose disk was wiped. The checks need that log, because the member's
+// earlier votes and acknowledgements still count towards quorums.
 type wipedMember struct {
 	Member      raft.Member
 	incarnation uint8
@@ -152,10 +152,11 @@ func (c *Cluster) Bootstrap() {
 	}
 }
 
-// ClusterNumber is what the cluster's messages are marked with.
+// ClusterNumber is the cluster ID that every simulated message carries.
 const ClusterNumber = 0xd41f7
 
-// No node has so much to do at one instant that it needs more steps or events.
+// stepsMax limits the steps that nodes may take during one event. A correct node needs far fewer, so more steps
+// indicate a busy loop.
 const stepsMax = 10_000
 
 // Postpone moves an event of a paused server to the end of the pause.
@@ -170,8 +171,9 @@ func (c *Cluster) Postpone(s *Server, e *events.Event) {
 	c.Queue.Push(*e)
 }
 
-// RecoverPanic turns a crash in the middle of a step into a crash of the server, and an
-// assertion of the core or a store into a failure of the run.
+// RecoverPanic handles a panic during an event, and must be deferred. A panic from [runstate.Process.CrashPoint] is an
+// injected crash, so the server crashes. Any other panic is a failed assertion in the core or a store, and fails the
+// run.
 func (c *Cluster) RecoverPanic() {
 	switch cause := recover().(type) {
 	case nil:
@@ -187,7 +189,7 @@ func (c *Cluster) RecoverPanic() {
 	}
 }
 
-// Find is the server with an id, or nil.
+// Find returns the server with the given ID, or nil.
 func (c *Cluster) Find(id raft.ID) *Server {
 	if id == 0 || int(id) > c.Count {
 		return nil
@@ -209,5 +211,5 @@ func (c *Cluster) DurableLog(m raft.Member) (*referencelog.Log, uint8) {
 	return nil, 0
 }
 
-// AnyServer chooses one of the servers.
+// AnyServer returns a randomly chosen server.
 func (c *Cluster) AnyServer() *Server { return c.Servers[c.Decisions.Draw(uint64(c.Count))] }

@@ -26,7 +26,7 @@ func (c *Cluster) deliverCorrupted(s *Server, packet *network.Packet) {
 	c.copied.Step(s.Clock.Now(), in, &c.effects)
 }
 
-// corruptField changes a field of a message.
+// corruptField corrupts a randomly chosen field of a message.
 func corruptField(source *decisions.Source, m *raft.Message) {
 	switch source.Draw(13) {
 	case 0:
@@ -60,7 +60,7 @@ func corruptField(source *decisions.Source, m *raft.Message) {
 	}
 }
 
-// flip changes a bit of a number, most often a low one.
+// flip inverts one random bit of a number. It prefers low bits, which give plausible values.
 func flip(source *decisions.Source, number uint64) uint64 {
 	return number ^ 1<<source.Draw(1<<(2*source.Draw(4)))
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// handleRefusedStore is called when a server's log can't be opened. The operator wipes the disk
-// and has the server admitted again. With Options.UnsurvivableDamage the server stays down, and the
-// result is false.
+// handleRefusedStore is called when a server's log can't be opened, and reports whether the server can start. Normally
+// the operator wipes the disk, and the server joins again as a new member. With Options.UnsurvivableDamage, the server
+// stays down.
 func (s *Server) handleRefusedStore() bool {
 	c := s.Cluster
 	c.Coverage[coverage.RefusedStores]++
-	c.Tracef(&s.Process, "is refused its store: %v", s.Disk.Wal.Refusal)
+	c.Tracef(&s.Process, "can't open its store: %v", s.Disk.Wal.Refusal)
 	switch {
 	case !s.Disk.Unrecoverable:
-		c.Fail("store", "the store of server %d is refused although nothing is lost: %v", s.ID, s.Disk.Wal.Refusal)
+		c.Fail("store", "the store of server %d can't be opened although no data was lost: %v", s.ID, s.Disk.Wal.Refusal)
 		return false
 	case c.Options.UnsurvivableDamage:
 		return false
@@ -26,8 +26,8 @@ func (s *Server) handleRefusedStore() bool {
 	return true
 }
 
-// PowerFailure cuts the power of all servers at once, which exposes any acknowledgement of data that is
-// not durable on a quorum.
+// PowerFailure crashes all servers at once. This exposes any write that was acknowledged before it was durable on a
+// quorum.
 func (c *Cluster) PowerFailure() {
 	c.Coverage[coverage.PowerFailures]++
 	for _, s := range c.Servers[:c.Count] {
@@ -37,8 +37,8 @@ func (c *Cluster) PowerFailure() {
 	}
 }
 
-// Crash ends the server's process: what was not durable is lost, and
-// clients that wait for an answer from it get none. It starts again some time later.
+// Crash crashes the server and schedules its restart. Writes that were not durable may be lost, and waiting clients get
+// no response.
 func (s *Server) Crash() {
 	c := s.Cluster
 	c.Coverage[coverage.Crashes]++
@@ -53,18 +53,18 @@ func (s *Server) Crash() {
 	}
 }
 
-// restart ends the server's process and has another begin some time later.
+// restart crashes the server and schedules its restart after the given number of nanoseconds.
 func (s *Server) restart(after uint64) {
 	s.Cluster.observer.CountRareInCrash(s)
 	s.EndProcess()
 	s.Disk.Crash()
 	if !s.Cluster.Survives(s) {
-		return // it stays down
+		return // A server outside the surviving quorum stays down.
 	}
 	s.Cluster.Queue.Push(events.Event{At: s.Cluster.Now + after, Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
-// EndProcess ends the server's process.
+// EndProcess ends the server's process. It leaves the disk as it is, and schedules no restart.
 func (s *Server) EndProcess() {
 	s.Cluster.AddToHash(uint64(s.Slot)|2<<32, s.Cluster.Now)
 	if s.Cluster.Emit != nil {
@@ -85,8 +85,8 @@ func (s *Server) EndProcess() {
 	s.SendHints(s.Cluster.Options.HintOnCrash, s.Cluster.Now)
 }
 
-// Wipe replaces the disk of a server that is down by an empty one. It is another
-// member from then on.
+// Wipe gives a stopped server an empty disk. The server gets a new incarnation, so the cluster treats it as a different
+// member.
 func (s *Server) Wipe() {
 	c := s.Cluster
 	c.Coverage[coverage.Wipes]++

@@ -15,25 +15,25 @@ import (
 //
 //  1. Redundant data may always be damaged: one copy of a batch's header, the identity file,
 //     unused bytes.
-//  2. A body may be lost if its entry is committed and intact on two other servers, or
-//     if it is neither committed nor acknowledged. Fewer than half of the voters may
-//     lack data.
+//  2. An entry's data (its body) may be lost if the entry is committed and intact on two
+//     other servers, or if it is neither committed nor acknowledged. Fewer than half of
+//     the voters may lack data.
 //  3. Damage to irreplaceable data (both copies of a header, a snapshot) costs a server
 //     its disk. It is allowed if the cluster can continue without that server.
 //  4. A write in progress may lose a body on one server, while nothing else is damaged.
 //  5. The last batch known to be durable is spared, because no log can distinguish
 //     damage to it from a torn write (docs/internals/wal.md).
 
-// DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
-// replaced.
+// DiskLossPending reports whether a server has lost its disk and has not been replaced yet, or will lose its disk at
+// its next start.
 func (c *Cluster) DiskLossPending() bool {
 	return c.Unreplaced || slices.ContainsFunc(c.Servers[:c.Count], func(s *Server) bool {
 		return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil
 	})
 }
 
-// CopiesRequired is how many other servers must have a body that one loses. Where one is enough
-// nothing else is damaged until the body is repaired.
+// CopiesRequired returns how many other servers must have an intact copy of an entry before a fault may damage it. If
+// one copy is enough, ToleratesDamage allows no further damage until the entry is repaired.
 func (c *Cluster) CopiesRequired() int {
 	if c.Options.LoseAllButOneCopy {
 		return 1
@@ -41,9 +41,9 @@ func (c *Cluster) CopiesRequired() int {
 	return 2
 }
 
-// ToleratesDamage reports whether one more server may lack entries. In every configuration in
-// use, fewer than half of the voters may lack some, and none may be joint. The others can then
-// elect a leader with a complete log.
+// ToleratesDamage reports whether a fault may damage entries on one more server. No configuration in use may be joint,
+// and fewer than half of the voters of each configuration may be damaged or dead. The other voters can then elect a
+// leader with a complete log.
 func (c *Cluster) ToleratesDamage() bool {
 	if c.DiskLossPending() || c.Leader == nil || (c.Options.LoseAllButOneCopy && c.DamagedServers() > 0) {
 		return false
@@ -51,8 +51,8 @@ func (c *Cluster) ToleratesDamage() bool {
 	damaged := c.DamagedServers() + 1
 	for _, s := range c.Servers[:c.Count] {
 		config := &s.LastState.Configuration
-		if voters := len(membership.Voters(config)); config.Outgoing != 0 ||
-			(voters > 0 && 2*(damaged+c.deadVoters(config)) >= voters) {
+		voters := len(membership.Voters(config))
+		if config.Outgoing != 0 || (voters > 0 && 2*(damaged+c.deadVoters(config)) >= voters) {
 			return false
 		}
 	}
@@ -82,7 +82,7 @@ func (c *Cluster) ToleratesDiskLoss() bool {
 	return true
 }
 
-// IntactCopies counts the other servers that can supply one of a server's entries.
+// IntactCopies counts the other servers that have an intact copy of the server's entry at index.
 func (c *Cluster) IntactCopies(server *Server, index raft.Index) int {
 	count := 0
 	for _, s := range c.Servers[:c.Count] {
@@ -93,8 +93,7 @@ func (c *Cluster) IntactCopies(server *Server, index raft.Index) int {
 	return count
 }
 
-// CanFetchFrom reports whether another server has an entry of this one, in its log or in a
-// snapshot.
+// CanFetchFrom reports whether other has an intact copy of this server's entry at index, in its log or its snapshot.
 func (s *Server) CanFetchFrom(other *Server, index raft.Index) bool {
 	durable := &other.Disk.DurableLog
 	return other != s && !other.Disk.Unrecoverable && !other.Dead && index <= durable.Last &&
@@ -102,7 +101,7 @@ func (s *Server) CanFetchFrom(other *Server, index raft.Index) bool {
 		(index <= durable.Base || durable.At(index).Hash == s.Disk.WrittenLog.At(index).Hash)
 }
 
-// DamagedServers counts the servers that have lost a body.
+// DamagedServers counts the servers that have a damaged entry.
 func (c *Cluster) DamagedServers() int {
 	count := 0
 	for _, s := range c.Servers[:c.Count] {
@@ -113,7 +112,7 @@ func (c *Cluster) DamagedServers() int {
 	return count
 }
 
-// Survivors are all servers that have not ended for good.
+// Survivors returns the servers that have not failed permanently.
 func (c *Cluster) Survivors() SurvivingQuorum {
 	var alive SurvivingQuorum
 	for _, s := range c.Servers[:c.Count] {
@@ -135,7 +134,7 @@ func (c *Cluster) ConfigurationSettled() bool {
 	return n.Role() == raft.Leader && configuration.Outgoing == 0 && index <= n.Commit()
 }
 
-// deadVoters counts a configuration's voters that have ended for good.
+// deadVoters counts the voters of a configuration that have failed permanently.
 func (c *Cluster) deadVoters(config *raft.Configuration) int {
 	if !c.AnyDead {
 		return 0

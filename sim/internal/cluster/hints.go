@@ -5,8 +5,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// SendHints tells each other server, with a chance, that this one is gone. Each hint has a delay of its own, so it may
-// overtake the server's last messages, or arrive after its restart.
+// SendHints tells the other servers that s seems to be gone, as a closed connection would. Each server gets the hint
+// with the given probability, in parts per million. Each hint has its own delay, so it may overtake the last messages
+// of s, or arrive after s has restarted.
 func (s *Server) SendHints(chance uint32, earliest uint64) {
 	c := s.Cluster
 	for _, to := range c.Servers[:c.Count] {
@@ -17,7 +18,8 @@ func (s *Server) SendHints(chance uint32, earliest uint64) {
 	}
 }
 
-// ReceiveHint gives the core the hint that a peer is gone. A false hint is a fault, so it ends with the others.
+// ReceiveHint tells the core that a peer seems to be gone. A hint about a running peer is a fault, so it is dropped
+// once the cluster is healed.
 func (s *Server) ReceiveHint(peer *Server) {
 	c := s.Cluster
 	if c.Healed && peer.Up {

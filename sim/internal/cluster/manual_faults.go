@@ -13,7 +13,7 @@ func (s *Server) Kill() {
 	s.Disk.Crash()
 }
 
-// Suspend pauses the server, but not its clock.
+// Suspend pauses the server until Resume is called. Its clock keeps running.
 func (s *Server) Suspend() { s.PausedUntil = events.Never }
 
 // Resume continues a paused server.
@@ -25,11 +25,12 @@ func (s *Server) Resume() {
 	s.Cluster.Queue.Postpone(func(e *events.Event) bool { return e.At == events.Never && e.Server == s.Slot }, s.Cluster.Now)
 }
 
-// HoldDisk lets nothing that the server writes become durable.
+// HoldDisk makes the server's disk hang, so that no write becomes durable until ReleaseDisk is called.
 func (s *Server) HoldDisk() {
 	s.Disk.HungUntil = events.Never
 	s.Cluster.Queue.Postpone(func(e *events.Event) bool {
 		return e.Server == s.Slot && e.Kind == events.DiskComplete
+		// The completions wait at Never+1, so that Resume, which releases the events at Never, leaves them alone.
 	}, events.Never+1)
 }
 
@@ -39,13 +40,13 @@ func (s *Server) ReleaseDisk() {
 	s.Cluster.Queue.Postpone(func(e *events.Event) bool { return e.At > events.Never && e.Server == s.Slot }, s.Cluster.Now)
 }
 
-// Cut cuts a link, and loses what is under way on it.
+// Cut cuts the link from one server to another, and drops the messages in flight on that link.
 func (c *Cluster) Cut(from, to *Server) {
 	c.Network.Links[from.Slot][to.Slot].Cut = true
 	c.DropMessages(func(e *events.Event, m *raft.Message) bool { return e.Server == to.Slot && m.From.ID == from.ID })
 }
 
-// DropMessages drops the messages in flight that match.
+// DropMessages drops the messages in flight for which the function returns true.
 func (c *Cluster) DropMessages(which func(*events.Event, *raft.Message) bool) {
 	c.Queue.Heap = slices.DeleteFunc(c.Queue.Heap, func(e events.Event) bool {
 		lost := e.Kind == events.Deliver && which(&e, &c.Network.Packets.All[uint32(e.Value)].Message)
@@ -57,5 +58,5 @@ func (c *Cluster) DropMessages(which func(*events.Event, *raft.Message) bool) {
 	c.Queue.Restore()
 }
 
-// IncarnationsMax bounds the incarnations of a run, because sets of them have 64 bits.
+// IncarnationsMax limits the number of incarnations in a run, because a set of incarnations is stored in 64 bits.
 const IncarnationsMax = 63

@@ -8,7 +8,7 @@ import (
 )
 
 // Send implements [raft.Transport]. The simulated network may drop the message (isDropped), or duplicate and delay it
-// (transmit). A crash may fall before any message.
+// (transmit). An injected crash may also stop the server just before it sends the message.
 func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	c := s.Cluster
 	if s.CrashAfter == 0 && s.Wrote == c.Events {
@@ -29,7 +29,8 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	n := &c.Network
 	link := &n.Links[s.Slot][to.Slot]
 	held := n.Filter.Matches(m.Kind, s.Slot, to.Slot, c.Now)
-	replaying := c.Queue.Divert != nil // then the list of actions decides which messages are lost
+	// When a list of actions is replayed, the list decides which messages are lost.
+	replaying := c.Queue.Divert != nil
 	lost := c.isDropped(link, held, replaying)
 	if c.Emit != nil {
 		c.traceSend(s, m, lost && !replaying)
@@ -61,12 +62,17 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 // isDropped decides whether the network drops a message: by a partition, a filter, or random loss.
 func (c *Cluster) isDropped(link *network.Link, filtered, replaying bool) bool {
 	n := &c.Network
-	return link.Cut || link.Flapping.Down(c.Now) ||
-		(filtered && (!n.Filter.Hold || (!replaying && n.Packets.InFlight() > network.HeldMax))) ||
-		(!c.Healed && c.Decisions.Chance(c.Options.Loss))
+	if link.Cut || link.Flapping.Down(c.Now) {
+		return true
+	}
+	// A filter that holds messages back drops them instead when too many messages are in flight.
+	if filtered && (!n.Filter.Hold || (!replaying && n.Packets.InFlight() > network.HeldMax)) {
+		return true
+	}
+	return !c.Healed && c.Decisions.Chance(c.Options.Loss)
 }
 
-// pack makes a packet of a message.
+// pack copies a message and its payload into a packet, and returns the packet's handle.
 func (c *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	handle := c.Network.Packets.Copy(m, payload)
 	c.Network.Packets.All[handle].Number = c.Sends
@@ -76,7 +82,7 @@ func (c *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	return handle
 }
 
-// transmit puts a packet on a link, once or several times.
+// transmit schedules the delivery of a packet, and possibly of up to three duplicates.
 func (c *Cluster) transmit(link *network.Link, to *Server, handle uint32, earliest uint64) {
 	o := &c.Options
 	packet := c.Network.Packets.All[handle]
@@ -102,7 +108,7 @@ func (c *Cluster) transmit(link *network.Link, to *Server, handle uint32, earlie
 	}
 }
 
-// arrivalTime is when a message sent now over a link arrives.
+// arrivalTime draws the time at which a message that is sent now arrives.
 func (c *Cluster) arrivalTime(link *network.Link, to *Server, earliest uint64) uint64 {
 	o := &c.Options
 	if c.Healed {
@@ -120,7 +126,8 @@ func (c *Cluster) arrivalTime(link *network.Link, to *Server, earliest uint64) u
 	return at
 }
 
-// slowArrivalTime is arrivalTime for a degraded link, which carries one message after the other.
+// slowArrivalTime is like arrivalTime for the degradation phase. A link then has limited bandwidth, so each message
+// waits for the previous message.
 func (c *Cluster) slowArrivalTime(link *network.Link, to *Server, m *raft.Message) uint64 {
 	const headBytes = 64
 	a := c.Find(m.From.ID).Slowness
@@ -130,7 +137,8 @@ func (c *Cluster) slowArrivalTime(link *network.Link, to *Server, m *raft.Messag
 	return link.Latest
 }
 
-// Deliver hands a packet to its server, or loses it on the last stretch.
+// Deliver gives a packet to its receiver. The packet is lost if the link's buffer overflowed, if the receiver is down,
+// or if the packet was corrupted on the way.
 func (c *Cluster) Deliver(s *Server, e *events.Event) {
 	handle := uint32(e.Value)
 	packet := c.Network.Packets.All[handle]
@@ -158,7 +166,7 @@ func (c *Cluster) Deliver(s *Server, e *events.Event) {
 	c.Network.Packets.Release(handle)
 }
 
-// receive gives a server a message.
+// receive passes a message to the server's driver.
 func (c *Cluster) receive(s *Server, packet *network.Packet) {
 	m := &packet.Message
 	c.Messages++
@@ -176,8 +184,8 @@ func (c *Cluster) receive(s *Server, packet *network.Packet) {
 	s.AfterDriverCall()
 }
 
-// restartBefore restarts a server and delivers the message right afterwards, when it has
-// forgotten its volatile promises.
+// restartBefore restarts a server, and delivers a vote request right after the restart. The server has then forgotten
+// that it recently heard from a leader, but must still respect that leader's lease.
 func (c *Cluster) restartBefore(s *Server, e *events.Event) {
 	c.Coverage[coverage.RestartsOnVote]++
 	c.Coverage[coverage.Crashes]++

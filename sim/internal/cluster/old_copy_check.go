@@ -8,27 +8,30 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/network"
 )
 
-// An oldCopyCheck runs the guard that package server runs, on the simulated disk and network. Only runs with
-// Options.OldDisks have it. There are no connections here: a question and its answer stand for a handshake, and each
-// packet carries its sender's latest report.
+// An oldCopyCheck detects that a server was started on an old copy of its disk, such as a restored backup. It runs the
+// same [oldcopy.Guard] as package server, and is used only in runs with Options.OldDisks.
+//
+// The simulated network has no connections. A query and its response therefore replace the handshake, and each packet
+// carries its sender's latest report.
 type oldCopyCheck struct {
 	guard   oldcopy.Guard
-	started bool          // the guard has begun a boot
-	stored  oldcopy.State // on the disk; it is replaced, and never changed
-	savedBy uint64        // when the guard's present state is on the disk
+	started bool          // the guard was started for the current process
+	stored  oldcopy.State // the guard's state on disk; it is replaced as a whole, never modified
+	savedBy uint64        // the time at which the guard's current state becomes durable
 	report  oldcopy.Report
-	members raft.MemberSet       // of its configuration, by the slots of their servers
-	answers []oldcopy.PeerRecord // under way to this server
+	members raft.MemberSet       // the servers in this server's configuration, with one bit for each Server.Slot
+	answers []oldcopy.PeerRecord // the peers' responses to this server, which events refer to by position
 
-	askingBoot uint32         // the boot number of the process that waits for admission
-	witnesses  raft.MemberSet // members that were reachable throughout and know that the store is old
+	askingBoot uint32         // the value of Server.Boot while the process waits for the guard to admit it
+	witnesses  raft.MemberSet // the peers that know that the disk is old and were reachable during the whole check
 
-	DiskCopy *DiskCopy // of an earlier state, or nil
-	restored *DiskCopy // that the disk was put back to, or nil
+	DiskCopy *DiskCopy // an earlier copy of the disk, which a fault may restore; or nil
+	restored *DiskCopy // the copy that a fault has restored, until the check has ended; or nil
 }
 
-// What a history event is for; the rest of its value is the number of an answer, or the slot of the server
-// that asks.
+// These are the kinds of an [events.OldCopyCheck] event, which are stored in the lowest byte of its value. For a query
+// or a response, the second byte is the sender's slot. For a response, the remaining bytes are its position in
+// oldCopyCheck.answers.
 const (
 	askPeers = iota
 	questionArrives
@@ -38,20 +41,22 @@ const (
 )
 
 const (
+	// bootsKept is the number of boots that the guard remembers.
 	bootsKept = 16
-	// questionsMax is how often a server asks within an election timeout: so often that some question and
-	// its answer arrive whatever share of the messages is lost.
-	questionsMax    = 40
-	generationEvery = 4 // election timeouts
+	// questionsMax is how often a starting server queries its peers per election timeout. It is high enough that a
+	// query and its response get through even when many messages are lost.
+	questionsMax = 40
+	// generationEvery is the interval between the guard's generations, in election timeouts.
+	generationEvery = 4
 )
 
-// detectsOldDisks reports whether servers keep old copies of their stores out.
+// detectsOldDisks reports whether the servers of this run check for old copies of their disks.
 func (c *Cluster) detectsOldDisks() bool { return c.Options.OldDisks > 0 }
 
-// reset prepares the check of an empty store.
+// reset puts the check into the state of an empty disk.
 func (c *oldCopyCheck) reset() { *c = oldCopyCheck{answers: c.answers} }
 
-// startGuard begins a boot with what the disk holds.
+// startGuard starts the guard from its state on disk. The guard waits for responses from the awaited servers.
 func (s *Server) startGuard(awaited raft.MemberSet) {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -80,7 +85,8 @@ func (c *oldCopyCheck) saveNextGeneration() {
 	}
 }
 
-// guardedLog returns the log of the node, or before its start that of the disk from which it would start.
+// guardedLog describes the server's log to the guard. If the server is down, it describes the durable log on which the
+// server would start.
 func (s *Server) guardedLog() oldcopy.Log {
 	if s.Up {
 		return oldcopy.LogOf(s.Driver.Node())
@@ -92,7 +98,7 @@ func (s *Server) guardedLog() oldcopy.Log {
 	return oldcopy.Log{LogEnd: oldcopy.LogEnd{Term: log.Hard.Term, Last: log.Last}, Durable: log.Last}
 }
 
-// updateGuard shows the guard the node, and carries out the effects.
+// updateGuard passes the node's current state to the guard, and carries out the guard's effects.
 func (s *Server) updateGuard() {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -110,8 +116,8 @@ func (s *Server) updateGuard() {
 	}
 }
 
-// StartWithOldCopyCheck starts the server, after it has asked its peers whether its store is an old
-// one.
+// StartWithOldCopyCheck starts the server. In runs with Options.OldDisks, the server first asks its peers whether its
+// disk is an old copy.
 func (s *Server) StartWithOldCopyCheck() {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -132,7 +138,8 @@ func (s *Server) StartWithOldCopyCheck() {
 	s.oldCopyCheckEvent(s.fileSyncTime(), askPeers)
 }
 
-// Halt ends the server's process, if there is one, and has another begin some time later.
+// Halt ends the server's process, even if the process is still in the old-copy check, and schedules a restart. It does
+// nothing if the server is down.
 func (s *Server) Halt() {
 	c := s.Cluster
 	switch {
@@ -146,7 +153,8 @@ func (s *Server) Halt() {
 	c.Queue.Push(events.Event{At: c.Now + c.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
-// inOldCopyCheck reports whether the server's process runs, but takes no part yet.
+// inOldCopyCheck reports whether the server's process is waiting for the guard to admit it, and has not started its
+// node.
 func (s *Server) inOldCopyCheck() bool {
 	return !s.Up && s.Boot == s.OldCopyCheck.askingBoot && s.Boot != 0
 }
@@ -155,13 +163,13 @@ func (s *Server) oldCopyCheckEvent(at, value uint64) {
 	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.OldCopyCheck, Server: s.Slot, Boot: s.Boot, Value: value})
 }
 
-// fileSyncTime is when a small file is on the disk that is written now.
+// fileSyncTime draws the time at which a small file that is written now becomes durable.
 func (s *Server) fileSyncTime() uint64 {
 	c := s.Cluster
 	return max(c.Now, s.Disk.HungUntil) + c.Decisions.Between(c.Options.DiskDelayMin, c.Options.DiskDelayMax)
 }
 
-// HandleOldCopyCheckEvent handles an event of the admission protocol.
+// HandleOldCopyCheckEvent handles an [events.OldCopyCheck] event with the given value.
 func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -180,7 +188,8 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 		}
 	case peerRecordsSaved:
 		check.stored = check.guard.State()
-	case askAgain: // as on a new connection
+	case askAgain:
+		// A real server repeats the query on every new connection, so a running server here queries a random peer.
 		if peer := c.AnyServer(); peer != s {
 			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
@@ -189,7 +198,7 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 	}
 }
 
-// ask asks the peers again and again, until the guard admits the server.
+// ask queries the peers that have not responded, and schedules itself again until the guard admits the server.
 func (s *Server) ask() {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -209,7 +218,7 @@ func (s *Server) ask() {
 	s.oldCopyCheckEvent(c.Now+c.Options.ElectionTimeout/questionsMax, askPeers)
 }
 
-// sendOldCopyCheck sends a question or an answer.
+// sendOldCopyCheck sends a query or a response over the simulated link, which may lose it.
 func (s *Server) sendOldCopyCheck(to *Server, value uint64) {
 	c := s.Cluster
 	o := &s.Cluster.Options
@@ -226,7 +235,7 @@ func (s *Server) sendOldCopyCheck(to *Server, value uint64) {
 	})
 }
 
-// canExchangeWith reports whether questions and answers get through between a server that starts and a peer, now.
+// canExchangeWith reports whether a starting server and a peer can currently exchange messages without added delay.
 func (s *Server) canExchangeWith(peer *Server) bool {
 	c := s.Cluster
 	if (!peer.Up && !peer.inOldCopyCheck()) || peer.PausedUntil > c.Now || peer.Lag > 0 || s.Lag > 0 {
@@ -240,7 +249,8 @@ func (s *Server) canExchangeWith(peer *Server) bool {
 	return true
 }
 
-// handleAnswer gives the guard what a peer remembers of the server's store.
+// handleAnswer gives the guard a peer's record of this server's store. If the guard finds that the store is old, the
+// disk is replaced. If that finding is false, the run fails.
 func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 	check := &s.OldCopyCheck
 	answer := oldcopy.Answer{From: peer.ID, Remembered: *remembered}
@@ -253,7 +263,7 @@ func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 			s.finishOldCopyCheck()
 		}
 	case check.restored == nil:
-		s.Cluster.Fail("store", "server %d takes its store for an old one: server %d remembers %+v, and it finds %+v",
+		s.Cluster.Fail("store", "server %d mistakes its store for an old copy: server %d remembers %+v, and the finding is %+v",
 			s.ID, peer.ID, *remembered, finding)
 	default:
 		s.Cluster.CountRare(coverage.OldDiskRefused)
@@ -261,9 +271,11 @@ func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 	}
 }
 
-// finishOldCopyCheck ends the admission. A server with a restored disk starts on the old state if a peer
-// could have detected it throughout, so that the checks catch the miss. Otherwise no protocol
-// could, and the operator replaces the disk.
+// finishOldCopyCheck starts a server that the guard has admitted.
+//
+// If the server's disk is an old copy, the guard has missed it. When a witness was reachable during the whole check,
+// the miss is a bug, so the server starts on the old copy and the invariants report the consequences. Without a
+// witness, no protocol could have detected the old copy, so the operator replaces the disk instead.
 func (s *Server) finishOldCopyCheck() {
 	check := &s.OldCopyCheck
 	if check.restored != nil {
@@ -277,7 +289,8 @@ func (s *Server) finishOldCopyCheck() {
 	s.Start()
 }
 
-// acceptsReport gives the guard the report in a packet, and returns whether the packet's sender is still heard.
+// acceptsReport passes the sender's report in a packet to the guard, and reports whether the guard accepts messages
+// from that sender.
 func (s *Server) acceptsReport(packet *network.Packet) bool {
 	check := &s.OldCopyCheck
 	effects, accepted := check.guard.PeerReported(packet.Message.From, packet.Report)
@@ -288,7 +301,8 @@ func (s *Server) acceptsReport(packet *network.Packet) bool {
 	return accepted
 }
 
-// awaitsGeneration has a message wait until the boot that it comes from is on the receiver's disk.
+// awaitsGeneration postpones a message until the receiver has durably recorded the sender's current boot. It reports
+// whether the message was postponed.
 func (s *Server) awaitsGeneration(packet *network.Packet, e *events.Event) bool {
 	c := s.Cluster
 	check := &s.OldCopyCheck

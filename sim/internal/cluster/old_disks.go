@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// A DiskCopy is all that the disk of a server held at some time, with its reference logs.
+// A DiskCopy is a copy of a server's whole disk at one moment, together with the reference logs of that moment.
 type DiskCopy struct {
 	member  raft.Member
 	history oldcopy.State
@@ -27,7 +27,7 @@ type DiskCopy struct {
 	acknowledged     raft.Index
 }
 
-// CopyDisk copies the disk of a server, whether it runs or not.
+// CopyDisk copies a server's disk. The server may be running.
 func (s *Server) CopyDisk() *DiskCopy {
 	d := &s.Disk
 	store := s.Disk.Wal
@@ -49,13 +49,13 @@ func (s *Server) CopyDisk() *DiskCopy {
 	return saved
 }
 
-// EmptyDiskCopy is an empty disk on which the server joins with the incarnation that it had, and
-// asks the members that the operator names.
+// EmptyDiskCopy returns an empty disk on which the server would join again with its previous incarnation. At its start,
+// the server queries the members of its current configuration.
 func (s *Server) EmptyDiskCopy() *DiskCopy {
 	return &DiskCopy{member: s.Member, Members: s.Cluster.slotsOf(&s.LastState.Configuration)}
 }
 
-// slotsOf are the slots of the servers that are members of a configuration.
+// slotsOf returns the servers that are members of a configuration, with one bit for each Server.Slot.
 func (c *Cluster) slotsOf(config *raft.Configuration) (set raft.MemberSet) {
 	for rest := config.AllMembers(); rest != 0; rest &= rest - 1 {
 		set |= 1 << (config.Members[membership.FirstSlot(rest)].ID - 1)
@@ -63,22 +63,27 @@ func (c *Cluster) slotsOf(config *raft.Configuration) (set raft.MemberSet) {
 	return set
 }
 
-// outdatedBy reports whether a peer has heard from a newer state of the store.
+// outdatedBy reports whether a peer remembers a later generation of the store than the copy has.
 func (d *DiskCopy) outdatedBy(peer *Server) bool {
 	return peer.OldCopyCheck.guard.RecordOf(d.member).Generation.Count > d.history.History.Count
 }
 
-// maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
+// maybeCopyDisk sometimes copies an undamaged disk, as an operator's backup would. The new copy replaces the previous
+// copy.
 func (s *Server) maybeCopyDisk() {
-	if store := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !store.MisdirectNext &&
-		store.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
+	if s.Cluster.Healed || !s.Intact() {
+		return
+	}
+	store := s.Disk.Wal
+	misdirected := store.MisdirectNext || store.Misdirected != (device.Location{})
+	if !misdirected && s.Cluster.Decisions.Draw(3) == 2 {
 		s.OldCopyCheck.DiskCopy = s.CopyDisk()
 	}
 }
 
-// RestartFromDiskCopy ends a server's process, if there is one, and has it start with an earlier
-// copy of its disk. What is there now stays until it is known whether the server notices: until
-// then the checks treat the disk as lost.
+// RestartFromDiskCopy stops a server and restarts it with an earlier copy of its disk. At first, only the guard sees
+// the copy. The rest of the disk is replaced when the old-copy check ends, and until then the damage limits treat the
+// disk as lost.
 func (s *Server) RestartFromDiskCopy(saved *DiskCopy) {
 	check := &s.OldCopyCheck
 	s.Halt()
@@ -88,7 +93,7 @@ func (s *Server) RestartFromDiskCopy(saved *DiskCopy) {
 	check.members = saved.Members
 }
 
-// RestoreDiskCopy replaces the disk's contents by a copy.
+// RestoreDiskCopy replaces the disk's contents with a copy.
 func (s *Server) RestoreDiskCopy(saved *DiskCopy) {
 	d := &s.Disk
 	store := s.Disk.Wal
@@ -114,8 +119,8 @@ func (s *Server) RestoreDiskCopy(saved *DiskCopy) {
 	d.Crash()
 }
 
-// replaceDisk is what follows when a store is an old one: the operator empties the disk, and has the
-// server admitted as another member.
+// replaceDisk does what an operator does with an old copy: it wipes the disk, and starts the server so that it can join
+// as a new member.
 func (s *Server) replaceDisk() {
 	s.Wipe()
 	s.Cluster.Unreplaced = true

@@ -15,34 +15,34 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Server is one machine of the simulated cluster: a driver with its node, a
-// disk, a clock and a state machine, and what clients have asked of it.
+// A Server is one computer of the simulated cluster. It has a driver with its node, a disk, a clock and a state
+// machine.
 type Server struct {
 	runstate.Process
 	Cluster     *Cluster
-	Member      raft.Member // its current incarnation
-	Incarnation uint8       // that incarnation's number in the whole cluster
+	Member      raft.Member // the server's identity in Raft, which changes when its disk is wiped
+	Incarnation uint8       // numbers the Member within the run, so that a set of members fits into 64 bits
 
 	Driver  raft.Driver
 	Clock   clock.Clock
 	Disk    storage.Disk
 	Machine machine.Machine
-	Journal *trace.Journal // or nil
+	Journal *trace.Journal // records the node's inputs, if not nil
 
-	WakeAt      uint64       // when a wake event is due, or 0
-	DueAt       raft.Instant // the deadline that WakeAt was computed from; 0 after a change of the clock
+	WakeAt      uint64       // the virtual time of the pending Wake event, or 0
+	DueAt       raft.Instant // the node's deadline from which WakeAt was computed; 0 after the clock has changed
 	PausedUntil uint64
-	Lag         uint64 // what a slow node adds to every message's delay
-	Applies     bool   // an apply event is due
-	ReadSoon    bool   // it has just been elected and is to be asked
-	snapshotAt  uint64 // no snapshot before
+	Lag         uint64 // the extra delay of every message to this server, in nanoseconds
+	Applies     bool   // an Apply event is pending
+	ReadSoon    bool   // the server was just elected, and is to receive a read at once
+	snapshotAt  uint64 // the earliest time for the next snapshot that the driver asks for
 
 	LastState      LastState
 	RareEventState rareEventState
 	Custom         *machine.RecordingMachine // the state machine of a scenario or a custom workload, or nil
-	Earlier        bool                      // runs the release before
-	Dead           bool                      // it has ended for good
-	Timeout        uint64                    // its election timeout
+	Earlier        bool                      // the server imitates the previous release
+	Dead           bool                      // the server has failed permanently
+	Timeout        uint64                    // the server's election timeout, in nanoseconds
 	timeoutChange  timeoutChange
 	OldCopyCheck   oldCopyCheck
 }
@@ -54,15 +54,15 @@ type LastState struct {
 	Role          raft.Role
 	Commit        raft.Index
 	Last          raft.Index
-	Checked       raft.Index // the commit index that was compared with the log
+	Checked       raft.Index // the last commit index that the checker compared with the committed log
 	Configuration raft.Configuration
-	Configured    raft.Index // the entry that brought it
+	Configured    raft.Index // the index of the entry that holds Configuration
 }
 
 // Responsive reports whether the server is up and not paused.
 func (s *Server) Responsive() bool { return s.Up && s.PausedUntil <= s.Cluster.Now }
 
-// Start starts the server's process on what its disk holds.
+// Start starts the server's process from the contents of its disk.
 func (s *Server) Start() {
 	c := s.Cluster
 	c.Acting = &s.Process
@@ -83,7 +83,8 @@ func (s *Server) Start() {
 		s.Custom = &machine.RecordingMachine{Machine: c.Custom(int(s.ID))}
 	}
 	s.Driver = raft.Driver{}
-	if c.Decisions.Draw(2) == 1 { // the machine, not only the process
+	// In half of the starts the whole computer has rebooted, which resets its monotonic clock.
+	if c.Decisions.Draw(2) == 1 {
 		s.Clock.Set(raft.Instant(c.Decisions.Between(0, 1000) * options.Millisecond))
 	}
 	c.observer.Recovered(s)
@@ -114,8 +115,8 @@ func (s *Server) Start() {
 	s.AfterDriverCall()
 }
 
-// startDriver starts the driver. If the clock stops during pauses, the node must refuse lease
-// reads, and is started without them.
+// startDriver starts the driver with the server's settings. If the server's clock stops during pauses, the driver must
+// refuse to start with lease reads, and is then started without them.
 func (s *Server) startDriver() raft.Refusal {
 	c := s.Cluster
 	settings := c.Options.Settings()
@@ -133,7 +134,7 @@ func (s *Server) startDriver() raft.Refusal {
 	if settings.LeaseReads && s.Clock.Unfit {
 		c.Coverage[coverage.ClocksStopInPause]++
 		if refusal.Code != raft.ClockUnfit {
-			c.Fail("lease", "server %d may hold leases by a clock that does not count suspended time", s.ID)
+			c.Fail("lease", "server %d allows leases with a clock that does not count suspended time", s.ID)
 		}
 		settings.LeaseReads = false
 		refusal = s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
@@ -157,8 +158,8 @@ func (s *Server) bootstrap(c *raft.Configuration) {
 	s.Disk.Drain()
 }
 
-// AfterDriverCall does what follows every call of the driver: check, apply, answer
-// clients, and schedule the node's next deadline.
+// AfterDriverCall must follow every call of the driver. It checks the node's new state, applies committed entries,
+// responds to clients, takes a snapshot if the driver wants one, and schedules the node's next deadline.
 func (s *Server) AfterDriverCall() {
 	c := s.Cluster
 	s.Disk.Flush()
@@ -188,7 +189,7 @@ func (s *Server) AfterDriverCall() {
 	}
 }
 
-// restartStopped restarts a node that has stopped, if there was a reason.
+// restartStopped restarts a node that has stopped itself. The run fails unless the cause was a storage failure.
 func (s *Server) restartStopped() {
 	if code := s.Driver.Node().Stopped(); code != raft.StorageFailed {
 		s.Cluster.Fail("refusal", "server %d stopped: %v", s.ID, code)
@@ -196,12 +197,15 @@ func (s *Server) restartStopped() {
 	s.Crash()
 }
 
-// Schedule queues a wake event for the node's deadline. An earlier wake event is kept, and
-// reschedules when it fires.
+// NoDeadline is what [raft.Driver.Deadline] returns if the node has no timer running.
+const NoDeadline = ^raft.Instant(0)
+
+// Schedule queues a Wake event for the node's deadline. If an earlier Wake event is already pending, no event is added,
+// because Wake calls Schedule again.
 func (s *Server) Schedule() {
 	c := s.Cluster
 	deadline := s.Driver.Deadline()
-	if deadline == 1<<64-1 || (s.WakeAt != 0 && deadline == s.DueAt) {
+	if deadline == NoDeadline || (s.WakeAt != 0 && deadline == s.DueAt) {
 		return
 	}
 	s.DueAt = deadline
@@ -216,7 +220,7 @@ func (s *Server) Schedule() {
 // Wake handles the event that Schedule queued.
 func (s *Server) Wake(at uint64) {
 	if at != s.WakeAt {
-		return // an earlier one took its place
+		return // Schedule has replaced this event with an earlier event.
 	}
 	s.WakeAt = 0
 	if s.Driver.Deadline() <= s.Clock.Now() {
@@ -227,8 +231,7 @@ func (s *Server) Wake(at uint64) {
 	s.Schedule()
 }
 
-// Completed is the event of a completion: of a write, or of an operation of the log
-// engine.
+// Completed handles the completion of a write, or of a disk operation of the write-ahead log.
 func (s *Server) Completed(number uint64) {
 	if s.Disk.Complete(number) {
 		s.Driver.Wake()
@@ -239,7 +242,7 @@ func (s *Server) Completed(number uint64) {
 	}
 }
 
-// applySoon applies what is committed, now or a little later.
+// applySoon applies the committed entries, either at once or after a simulated delay.
 func (s *Server) applySoon() {
 	c := s.Cluster
 	delay := c.SlownessOf(&s.Process).Apply
@@ -290,8 +293,8 @@ func (s *Server) Apply() {
 	}
 }
 
-// load restores the state from the current snapshot. It returns false if that is corrupt, which
-// fails the store.
+// load restores the state machine from the store's snapshot, and reports whether it succeeded. If the store finds the
+// snapshot corrupt, the driver is woken so that it notices the storage failure.
 func (s *Server) load(snapshot *raft.Snapshot) bool {
 	c := s.Cluster
 	c.Coverage[coverage.Loads]++
@@ -305,10 +308,11 @@ func (s *Server) load(snapshot *raft.Snapshot) bool {
 		damage = s.Custom.Load(state)
 	}
 	if damage != statemachine.Intact || s.Machine.Index != snapshot.Index {
-		c.Fail("state-machine-safety", "server %d could not load the snapshot at %d: it is one at %d, and %v",
+		c.Fail("state-machine-safety", "server %d could not load the snapshot at %d: it loads as index %d, with the result: %v",
 			s.ID, snapshot.Index, s.Machine.Index, damage)
 		if c.Options.BlackBoxOnly {
-			panic(&s.Process) // it can't go on
+			// Crash the server, because it has no usable state.
+			panic(&s.Process)
 		}
 		return false
 	}
@@ -317,7 +321,7 @@ func (s *Server) load(snapshot *raft.Snapshot) bool {
 	return true
 }
 
-// Save appends the state to b.
+// Save appends a snapshot of the state machine to b.
 func (s *Server) Save(b []byte) []byte {
 	if s.Custom != nil {
 		return s.Custom.Save(s.Machine.Save(b, 0))
@@ -332,7 +336,7 @@ func (s *Server) TakeSnapshot() {
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if s.Machine.Index <= stored.Snapshot.Index {
-		return // there is one already, and taking another may cost the one being received
+		return // A snapshot at this index exists, and taking another could discard a snapshot that is being received.
 	}
 	if s.Disk.Wal != nil && s.Disk.Wal.Taking {
 		s.awaitSnapshot()
@@ -353,7 +357,7 @@ func (s *Server) TakeSnapshot() {
 	s.compact(&taken, through)
 }
 
-// compact passes a snapshot to the driver.
+// compact tells the driver about a new snapshot, and lets it discard the log up to through.
 func (s *Server) compact(taken *raft.Snapshot, through raft.Index) {
 	c := s.Cluster
 	refusal := s.Driver.Compact(taken, through)
@@ -367,14 +371,14 @@ func (s *Server) compact(taken *raft.Snapshot, through raft.Index) {
 	s.AfterDriverCall()
 }
 
-// Stepped implements [raft.Observer]: it has the observer look at the node after each step, when
-// its effects have not been carried out yet.
+// Stepped implements [raft.Observer]. The driver calls it after each step, before the step's effects are carried out.
+// It passes the step to the journal, the trace and the invariant checks, and then updates LastState.
 func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	c := s.Cluster
 	c.Evaluated[rules.AtStep]++
 	c.Steps++
 	if c.Steps > stepsMax {
-		c.Fail("busy-loop", "server %d makes step after step at one instant, as %v of term %d, the last with input %d",
+		c.Fail("busy-loop", "server %d keeps taking steps while no time passes, as %v of term %d; the last input has kind %d",
 			s.ID, s.LastState.Role, s.LastState.Term, in.Kind)
 		panic("a busy loop")
 	}
@@ -382,7 +386,8 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	if s.Journal != nil {
 		s.Journal.Stepped(n, now, in, out)
 	}
-	c.observer.Settled(s) // the step before
+	// The effects of the previous step have been carried out by now.
+	c.observer.Settled(s)
 	c.AddToHash(uint64(n.Term())<<32|uint64(n.Role())<<16|uint64(in.Kind)<<8|uint64(s.Slot),
 		uint64(n.Commit())<<32|uint64(n.Last()))
 	if c.Emit != nil {
@@ -401,8 +406,9 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	}
 }
 
-// awaitSnapshot transfers leadership if a snapshot that the leader needs is not durable within an
-// election timeout, or the time after which a disk has stalled. The core has no write pending then, so it can't detect the hung disk itself.
+// awaitSnapshot makes a leader transfer its leadership if its snapshot is not durable within the election timeout or
+// the stall timeout, whichever is longer. The core can't detect this hung disk itself, because none of the core's own
+// writes is pending.
 func (s *Server) awaitSnapshot() {
 	o := &s.Cluster.Options
 	if s.LastState.Role == raft.Leader && s.Cluster.Now >= s.Disk.Wal.Since+max(o.ElectionTimeout, o.StallTimeout) {

@@ -11,6 +11,7 @@ import (
 // joint configuration, of the outgoing voters. It does not rely on the core's own counting.
 func (c *Cluster) Quorum(config *raft.Configuration, holds func(*referencelog.Log, uint8) bool) bool {
 	var set raft.MemberSet
+	// Each iteration visits the lowest slot in rest, and rest &= rest - 1 then removes that slot.
 	for rest := config.Voters | config.Outgoing; rest != 0; rest &= rest - 1 {
 		slot := membership.FirstSlot(rest)
 		if log, incarnation := c.DurableLog(config.Members[slot]); log != nil && holds(log, incarnation) {
@@ -20,8 +21,8 @@ func (c *Cluster) Quorum(config *raft.Configuration, holds func(*referencelog.Lo
 	return membership.IsQuorum(set, config)
 }
 
-// VotersOf returns the slots of a configuration's voters, outgoing ones included, that are
-// current incarnations and satisfy holds.
+// VotersOf returns the slots of the voters, including outgoing voters, whose servers satisfy holds. A voter whose disk
+// was wiped is left out.
 func (c *Cluster) VotersOf(config *raft.Configuration, holds func(*Server) bool) raft.MemberSet {
 	var set raft.MemberSet
 	for rest := config.Voters | config.Outgoing; rest != 0; rest &= rest - 1 {
@@ -46,13 +47,14 @@ func (c *Cluster) EstablishedLeader() *Server {
 	return s
 }
 
-// IsVoter reports whether a server is a voter of its own configuration. A leader
-// that has removed itself is not, and about to go.
+// IsVoter reports whether a server is a voter in its own configuration. It is false for a leader that has removed
+// itself and is about to step down.
 func (s *Server) IsVoter() bool {
 	return s.LastState.Configuration.Find(s.Member)&s.LastState.Configuration.Voters != 0
 }
 
-// SpareFollower chooses a voter that the leader does not need for a quorum; nil if there is none.
+// SpareFollower returns a random voter other than the leader. It returns nil if there is no leader, or if the leader
+// needs every voter for a quorum.
 func (c *Cluster) SpareFollower(leader *Server) *Server {
 	if leader == nil {
 		return nil
@@ -82,23 +84,23 @@ func (s *Server) MatchOf(m raft.Member) raft.Index {
 	return 0
 }
 
-// IsLinearizable reports whether a read of a mode promises to see all that was acknowledged
-// before it began.
+// IsLinearizable reports whether reads in the given mode must see every write that was acknowledged before they began.
+// Lease reads must do so only if the clocks stay within their configured bound.
 func (c *Cluster) IsLinearizable(mode raft.ReadMode) bool {
 	return mode == raft.Linearizable || (mode == raft.Lease && c.Options.ClocksWithinBound())
 }
 
-// rareEventState is what a server has done since its start, as far as rare events depend on it.
+// rareEventState records what a server has done since its start, for the detectors of rare events.
 type rareEventState struct {
-	LeaseTerm    raft.Term // the last in which it served a read by lease
-	TransferTerm raft.Term // the last in which it told another to campaign
-	ForcedTerm   raft.Term // the last in which it campaigned because it was told to
-	Pipelining   uint16    // servers that it sends entries to without waiting for answers
-	Snapshotting uint16    // servers that it sends a snapshot
+	LeaseTerm    raft.Term // the last term in which the server served a lease read
+	TransferTerm raft.Term // the last term in which the server sent TimeoutNow
+	ForcedTerm   raft.Term // the term of the server's last campaign if TimeoutNow caused it, or else 0
+	Pipelining   uint16    // the followers that get entries without waiting for replies, one bit each
+	Snapshotting uint16    // the followers that are being sent a snapshot, one bit each
 	Chunks       [options.ServersMax]SentChunk
 }
 
-// SentChunk is the last chunk that was sent to a server.
+// A SentChunk identifies the last snapshot chunk that was sent to a server.
 type SentChunk struct {
 	Index  raft.Index
 	Offset uint64

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// ClockError is by how much clocks err at most, in parts per million.
+// ClockError returns the maximum drift of a clock, in parts per million.
 func (c *Cluster) ClockError() int64 {
 	if c.Healed {
 		return int64(c.Options.ClockErrorPPM)
@@ -25,7 +25,7 @@ func (s *Server) DrawClockRate() {
 	s.SetClockRate(rates[c.Decisions.Draw(uint64(len(rates)))])
 }
 
-// SetClockRate gives a server's clock a rate.
+// SetClockRate sets the drift of a server's clock, and reschedules the node's deadline accordingly.
 func (s *Server) SetClockRate(ratePPM int64) {
 	s.Clock.SetRate(ratePPM)
 	s.DueAt = 0
@@ -34,8 +34,8 @@ func (s *Server) SetClockRate(ratePPM int64) {
 	}
 }
 
-// chooseTimeout gives the server an election timeout of its own, if the options ask for that: up to twice the
-// shortest there may be.
+// chooseTimeout sets the server's initial election timeout. It is Options.ElectionTimeout, or up to twice that value if
+// the options ask for unequal timeouts or for timeouts that are shortened later.
 func (s *Server) chooseTimeout() {
 	o := &s.Cluster.Options
 	s.Timeout = o.ElectionTimeout
@@ -48,12 +48,12 @@ func (s *Server) chooseTimeout() {
 	}
 }
 
-// A timeoutChange is a server's part in the fault that shortens the election timeout.
+// A timeoutChange is a server's state in the fault that shortens the election timeout (Options.ShorterTimeouts).
 type timeoutChange struct {
-	configured   bool   // its next start has the shorter timeout
-	earlier      uint64 // the timeout that it had before
-	earlierUntil uint64 // when no lease can count on the earlier timeout any more
-	heardShorter bool   // since its start, it has had a message from a server whose timeout is shorter than its own
+	configured   bool   // the server uses the shorter timeout from its next start on
+	earlier      uint64 // the timeout before the change
+	earlierUntil uint64 // the time by which every lease based on the earlier timeout has expired
+	heardShorter bool   // since its start, the server has heard from a peer with a shorter timeout
 }
 
 // ShortenTimeouts configures all servers with Options.ElectionTimeout, and restarts them at once, except for the leader.
@@ -67,7 +67,7 @@ func (c *Cluster) ShortenTimeouts(leader *Server) {
 	}
 }
 
-// adoptTimeout gives a starting server the timeout that it is configured with.
+// adoptTimeout switches a starting server to the shorter election timeout, if ShortenTimeouts has configured it.
 func (s *Server) adoptTimeout() {
 	c := s.Cluster
 	change := &s.timeoutChange
@@ -80,8 +80,8 @@ func (s *Server) adoptTimeout() {
 	}
 }
 
-// honorEarlierLease tells the core of an earlier, longer timeout at every start while a lease may count on that timeout.
-// Servers do likewise (package server).
+// honorEarlierLease tells a starting core about its earlier, longer election timeout, as long as a leader's lease may
+// still rely on that timeout. Package server does the same.
 func (s *Server) honorEarlierLease() {
 	if c := s.Cluster; c.Now < s.timeoutChange.earlierUntil {
 		c.CountRare(coverage.EarlierLeaseHonored)
@@ -89,8 +89,8 @@ func (s *Server) honorEarlierLease() {
 	}
 }
 
-// VoterTimeoutsAllowLease reports whether a leader may serve a read by its lease: not where a voter has a shorter election
-// timeout, and may elect another leader while the lease holds. Servers refuse it likewise (package server).
+// VoterTimeoutsAllowLease reports whether a leader may serve lease reads. It may not if a voter has a shorter election
+// timeout, because that voter could help to elect another leader during the lease. Package server makes the same check.
 func (s *Server) VoterTimeoutsAllowLease() bool {
 	if s.Cluster.Options.ShorterTimeouts > 0 { // A leader learns of a changed timeout only from the voter's messages.
 		return !s.timeoutChange.heardShorter

@@ -12,21 +12,21 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// tracedState is the state last emitted, so that only changes are emitted.
+// tracedState remembers what the trace has already shown, so that only changes are emitted.
 type tracedState struct {
 	carried  uint64 // the number of the message that is being delivered
 	states   [options.ServersMax]trace.State
-	Coverage coverage.Counts // before a fault
-	cut      [][2]uint32     // as last emitted
+	Coverage coverage.Counts // the counters before the current fault event
+	cut      [][2]uint32     // the cut links that the trace showed last
 }
 
-// FormatMessage shows a message by the fields that are not zero.
+// FormatMessage formats a message for a failure report, leaving out the fields that are zero.
 func FormatMessage(m *raft.Message) string {
 	shown := trace.MessageOf(m, 0)
 	return shown.String()
 }
 
-// StateOf is what can be seen of a server that is up.
+// StateOf returns the state of a running server in the form that traces use.
 func (s *Server) StateOf() trace.State {
 	n := s.Driver.Node()
 	log := &s.Disk.WrittenLog
@@ -66,8 +66,8 @@ func (c *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
 	c.Emit(&e)
 }
 
-// TraceFault emits the faults counted since Traced.Coverage was saved. Crashes and pauses emit
-// their own events.
+// TraceFault emits an event for each coverage counter that has changed since Traced.Coverage was saved. It skips
+// crashes and pauses, because they emit their own events.
 func (c *Cluster) TraceFault() {
 	emitted := false
 	for i, count := range c.Coverage {
@@ -83,27 +83,27 @@ func (c *Cluster) TraceFault() {
 
 // faultTexts describe the start of a fault, by coverage counter.
 var faultTexts = map[int]string{
-	coverage.Partitions:       "the network falls apart",
+	coverage.Partitions:       "the network is partitioned",
 	coverage.OneWayLeaderCuts: "links around the leader are cut",
 	coverage.FlappingLinks:    "some links come and go",
 	coverage.LinkStalls:       "messages around a server are held up",
-	coverage.StaggeredStalls:  "server after server is clogged",
+	coverage.StaggeredStalls:  "the servers' links stall one after another",
 	coverage.MessageFilters:   "messages of some kinds are lost or held up",
 	coverage.SlowNodes:        "messages to a server take longer",
-	coverage.ClockDrifts:      "a clock goes at another rate",
+	coverage.ClockDrifts:      "a clock changes its rate",
 	coverage.ClockJumps:       "a clock jumps ahead",
 	coverage.DiskFailures:     "a disk fails",
 	coverage.HungDisks:        "a disk hangs",
 	coverage.SlowDisks:        "a disk is slow",
 	coverage.FullDisks:        "a disk is full",
 	coverage.FailedSyncs:      "a disk fails when it is opened", coverage.Wipes: "a server loses its disk",
-	coverage.IdlePeriods:    "clients fall silent",
+	coverage.IdlePeriods:    "clients stop proposing",
 	coverage.PowerFailures:  "the power fails",
-	coverage.CorruptEntries: "a body rots on a disk",
+	coverage.CorruptEntries: "an entry is corrupted on a disk",
 	coverage.CrashesInStep:  "a server crashes in the middle of a step",
 }
 
-// TraceNetwork emits a fault with the links that are cut now.
+// TraceNetwork emits a fault event with the given text and the links that are currently cut.
 func (c *Cluster) TraceNetwork(text string) {
 	e := c.Event(trace.Fault, nil)
 	e.Text = text
@@ -120,7 +120,7 @@ func (c *Cluster) TracePause(s *Server) {
 	c.Emit(&e)
 }
 
-// TraceHealed emits the end of all faults.
+// TraceHealed emits the event that marks the end of the faults.
 func (c *Cluster) TraceHealed() {
 	c.Traced.cut = nil
 	e := c.Event(trace.Fault, nil)
@@ -132,7 +132,7 @@ func (c *Cluster) TraceHealed() {
 				inside = append(inside, uint32(s.ID))
 			}
 		}
-		e.Text = fmt.Sprintf("%s for servers %s, who must go on while the others stay broken for good",
+		e.Text = fmt.Sprintf("%s for servers %s, which must recover while the others stay broken",
 			trace.Healed, strings.Trim(fmt.Sprint(inside), "[]"))
 	}
 	c.Emit(&e)

@@ -1,24 +1,24 @@
 package events
 
-// A Kind is what an event of the simulation is about.
+// A Kind says what happens at an event, and what the event's Value means.
 type Kind uint8
 
-// The kinds of events.
+// These are the kinds of events. The last constant, Kinds, is their number.
 const (
-	Deliver      Kind = iota // value: the packet
-	Wake                     // a node's deadline
-	DiskComplete             // value: the write that becomes durable, or the operation of a log engine
-	EndMarker                // a log engine is idle
-	Apply                    // committed entries reach the state machine
-	Restart
-	Client
-	Request             // value: the late request
-	ReadAtDeposedLeader // a leader is asked for a read by lease when another was elected
-	Operator
-	AbortTransfer // a transfer is given up
-	Fault         // a fault begins or ends
-	OldCopyCheck  // value: what a server asks, answers or stores about the history of a store
-	Hint          // value: the slot of the server that seems to be gone
+	Deliver             Kind = iota // a message arrives; Value identifies the packet
+	Wake                            // a node's deadline is reached
+	DiskComplete                    // a write or a disk operation completes; Value is its number
+	EndMarker                       // an idle write-ahead log may write its end marker
+	Apply                           // a server applies its committed entries
+	Restart                         // a stopped server starts
+	Client                          // the clients may send their next request
+	Request                         // a delayed request arrives; Value is its position in the workload's list
+	ReadAtDeposedLeader             // a leader that was replaced receives a read
+	Operator                        // the operator may change the membership, transfer leadership or take a snapshot
+	AbortTransfer                   // a leadership transfer is aborted
+	Fault                           // a fault begins or ends
+	OldCopyCheck                    // a step of the check for an old copy of a disk; Value says which step
+	Hint                            // a server learns that a peer seems to be gone; Value is the peer's slot
 	Kinds
 )
 

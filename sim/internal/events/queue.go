@@ -7,12 +7,12 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 )
 
-// An Event is something that will happen.
+// An Event is something that is scheduled to happen at a virtual time.
 type Event struct {
-	At     uint64 // true time, in nanoseconds
-	order  uint64 // of insertion, which breaks ties
+	At     uint64 // the virtual time, in nanoseconds
+	order  uint64 // the order of insertion, which breaks ties
 	Value  uint64
-	Boot   uint32 // the server's boot number, if the event ends with its process
+	Boot   uint32 // the server's boot number, for events that are dropped when its process ends
 	Kind   Kind
 	Server uint8
 }
@@ -21,11 +21,12 @@ func (e *Event) before(other *Event) bool {
 	return e.At < other.At || (e.At == other.At && e.order < other.order)
 }
 
-// A Queue holds the events to come in a binary heap, whose memory is kept for the next run.
+// A Queue holds the scheduled events in a binary min-heap. Its memory is reused for the next run.
 type Queue struct {
-	Heap   []Event
-	order  uint64
-	Divert func(Event) // receives events instead of the queue, when a list of actions is replayed; or nil
+	Heap  []Event
+	order uint64
+	// Divert, if not nil, receives pushed events in place of the heap. It is set while a list of actions is replayed.
+	Divert func(Event)
 }
 
 // Reset removes all events.
@@ -83,7 +84,8 @@ func (q *Queue) pop() Event {
 	return first
 }
 
-// Take removes the first event; of two at the same instant a decision picks one.
+// Take removes and returns the earliest event. If the first two events have the same time, a decision picks between
+// them, so that runs explore both orders.
 func (q *Queue) Take(source *decisions.Source) Event {
 	first := q.pop()
 	if len(q.Heap) > 0 && q.Heap[0].At == first.At && source.Draw(2) == 1 {
@@ -94,7 +96,7 @@ func (q *Queue) Take(source *decisions.Source) Event {
 	return first
 }
 
-// Restore orders the heap again after events were changed or removed.
+// Restore restores the heap order after the caller has changed or removed events in Heap.
 func (q *Queue) Restore() {
 	slices.SortFunc(q.Heap, func(a, b Event) int {
 		if a.before(&b) {
@@ -104,10 +106,10 @@ func (q *Queue) Restore() {
 	})
 }
 
-// Never is a time that does not come. Events for a paused server or a held disk wait at it.
+// Never is a time that no run reaches. Events for a paused server or a hung disk are parked at this time.
 const Never = uint64(1) << 62
 
-// Postpone moves events to another time.
+// Postpone moves the events for which the function returns true to the given time, which may also be earlier.
 func (q *Queue) Postpone(which func(*Event) bool, until uint64) {
 	for i := range q.Heap {
 		if which(&q.Heap[i]) {

@@ -6,16 +6,17 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 )
 
-// With Options.BlackBoxOnly a run is judged as its users would judge it: by what clients were told,
-// what the state machines hold, and whether the cluster recovers. A node that breaks an invariant
-// continues; one that fails an assertion is a process that ends and is restarted. What is known
-// of such a run may be wrong where the core is, and only serves to choose faults.
+// With Options.BlackBoxOnly, a run is judged only by what its users could see: the responses to clients, the contents
+// of the state machines, and whether the cluster recovers. A node that violates an invariant keeps running, and a node
+// that fails an assertion crashes and is restarted. The checker still records elections and commits, because faults and
+// clients depend on them. These records may be wrong if the core has a bug.
 
 // trackStep records a step's elections and commits without checking them.
 func (c *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	n := s.Driver.Node()
 	if in.Kind == raft.Receive && out.Count > 0 {
-		c.CheckReplyIndex(s, &in.Message, out) // which says what may be lost
+		// The call also records the highest acknowledged index, which limits the entries that faults may damage.
+		c.CheckReplyIndex(s, &in.Message, out)
 	}
 	if n.Role() != raft.Leader {
 		return
@@ -30,8 +31,8 @@ func (c *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects
 	}
 }
 
-// RecordAck records the machine's state after a command that was acknowledged to a client. Every
-// machine must reach that state at that index.
+// RecordAck records the state of a server's state machine after a command that was acknowledged to a client. Every
+// other state machine must have the same state at that index.
 func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 	c.ackedResults = Grow(c.ackedResults, uint64(index))
 	first := state
@@ -44,17 +45,17 @@ func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 	c.ackedResults[index] = state
 	if first != state {
 		c.Fail("durability",
-			"server %d told a client that its command is done at %d, where another server had done something else",
+			"server %d acknowledged a command at index %d, but another server applied a different command there",
 			s.ID, index)
 	}
 }
 
-// checkDurability checks a machine against the result acknowledged at its index.
+// checkDurability checks that a server's state machine has the state that was acknowledged to a client at its index.
 func (c *Checker) checkDurability(s *cluster.Server) {
 	index := uint64(s.Machine.Index)
 	if index < uint64(len(c.ackedResults)) && c.ackedResults[index] != 0 && c.ackedResults[index] != s.Machine.Result() {
 		c.Fail("durability",
-			"server %d has another state after entry %d than the one a client was told of: what was acknowledged is lost there",
+			"server %d has lost an acknowledged write: its state after entry %d differs from the acknowledged state",
 			s.ID, index)
 	}
 }

@@ -1,5 +1,5 @@
-// Package invariants checks that Raft's guarantees hold: at every step, write and message, and now and
-// then by reading all that the stores hold. It only observes.
+// Package invariants checks that Raft's guarantees hold. A [Checker] examines every step, write and message, and a
+// [StoreScan] occasionally reads the complete contents of all stores. The checks do not change the course of a run.
 package invariants
 
 import (
@@ -16,33 +16,43 @@ func (c *Checker) MayDamage() bool { return c.ToleratesDamage() && c.DamagedServ
 // MayLoseDisk implements [storage.Host].
 func (c *Checker) MayLoseDisk() bool { return c.ToleratesDiskLoss() }
 
-// A Checker holds what the invariants need to know about the cluster as a whole. They are
-// checked at every step, write and message, in constant time however long the logs are.
+// A Checker checks the invariants at every step, write and message. It keeps a history of the whole cluster, such as
+// the leader of each term and the committed entries, so that a check need not read the servers' whole logs.
 type Checker struct {
 	*cluster.Cluster
-	Refinement    *Refinement // or nil
-	specification Refinement  // if the options ask for it
+	Refinement    *Refinement // nil unless Options.Spec is set
+	specification Refinement  // the value that Refinement points to, reused between runs
 
-	entries         entryTable
-	Committed       []CommittedEntry // by index
-	Results         []uint64         // of the state machine, by index; zero: not applied yet
-	ackedResults    []uint64         // the results acknowledged to clients, by index
-	snapshotDigests []uint64         // digests of snapshots, by index; zero: none was taken
-	Leaders         []raft.Member    // by term
-	Ballots         sentVotes
-	view            stepView   // of the present step, for rare events
-	Acked           raft.Index // the highest index acknowledged to any client
-	Elected         raft.Term  // the highest term with a leader
+	// entries holds every entry that any server has written.
+	entries entryTable
+	// Committed holds the committed entries by index. Element 0 is a placeholder.
+	Committed []CommittedEntry
+	// Results holds the hash of the state machine after each index, or 0 if no server has applied the index yet.
+	Results []uint64
+	// ackedResults is like Results, but only for the indexes whose commands were acknowledged to clients.
+	ackedResults []uint64
+	// snapshotDigests holds the digest of the snapshot at each index, or 0 if no snapshot was taken there.
+	snapshotDigests []uint64
+	// Leaders holds the leader of each term, or the zero Member if the term has no leader.
+	Leaders []raft.Member
+	// Ballots holds every vote that a server has sent.
+	Ballots sentVotes
+	// view describes the step that is being checked.
+	view stepView
+	// Acked is the highest index that a client has seen, by an acknowledged write or a linearizable read.
+	Acked raft.Index
+	// Elected is the highest term in which a leader was elected.
+	Elected raft.Term
 }
 
-// A CommittedEntry is an entry that was committed, once and for all.
+// A CommittedEntry is an entry that a leader has committed.
 type CommittedEntry struct {
 	referencelog.Entry
-	In raft.Term // the term in which it was committed
-	At uint64    // the time
+	In raft.Term // the term of the leader that committed the entry
+	At uint64    // the virtual time of the commit, in nanoseconds
 }
 
-// Reset begins to watch a cluster.
+// Reset clears the history and attaches the checker to a cluster.
 func (c *Checker) Reset(watched *cluster.Cluster) {
 	c.Cluster = watched
 	c.Refinement = nil
@@ -61,13 +71,13 @@ func (c *Checker) Reset(watched *cluster.Cluster) {
 	c.Elected = 0
 }
 
-// machineStart stands for the empty state machine.
+// machineStart is the value of Results at index 0. It is not 0, because 0 means that an index was not applied.
 const machineStart = 1
 
 // CommitIndex is the highest index known to be committed.
 func (c *Checker) CommitIndex() raft.Index { return raft.Index(len(c.Committed) - 1) }
 
-// Stepped checks a step. s.LastState still holds the state before it.
+// Stepped checks one step of a node. s.LastState still holds the node's state from before the step.
 func (c *Checker) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	if c.Options.BlackBoxOnly {
 		c.trackStep(s, in, out)
@@ -112,7 +122,7 @@ func (c *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.E
 	}
 }
 
-// Started begins to watch a node that has just been rebuilt.
+// Started checks that a node has started with the term, vote and log that were durable on its disk.
 func (c *Checker) Started(s *cluster.Server) {
 	c.Evaluated[rules.AtRestart]++
 	n := s.Driver.Node()
@@ -127,10 +137,10 @@ func (c *Checker) Started(s *cluster.Server) {
 	hard := &s.Disk.DurableLog.Hard
 	switch {
 	case n.Term() != hard.Term || n.Vote() != hard.Vote:
-		c.Fail("restart", "server %d came back in term %d with vote %v, but had stored %d and %v",
+		c.Fail("restart", "server %d restarted in term %d with vote %v, but had stored %d and %v",
 			s.ID, n.Term(), n.Vote(), hard.Term, hard.Vote)
 	case n.Last() != s.Disk.DurableLog.Last || n.Commit() < hard.Commit:
-		c.Fail("restart", "server %d came back with last index %d and commit index %d, but had stored %d and %d",
+		c.Fail("restart", "server %d restarted with last index %d and commit index %d, but had stored %d and %d",
 			s.ID, n.Last(), n.Commit(), s.Disk.DurableLog.Last, hard.Commit)
 	}
 }
@@ -142,7 +152,7 @@ func (c *Checker) Crashed(d *storage.Disk) {
 	}
 }
 
-// Recovered checks that a store holds after a crash what was durable before.
+// Recovered checks that a store still holds everything that was durable before the crash.
 func (c *Checker) Recovered(s *cluster.Server) {
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
@@ -150,7 +160,8 @@ func (c *Checker) Recovered(s *cluster.Server) {
 	if stored.HardState != durable.Hard || stored.Base != durable.Base || stored.Last != durable.Last ||
 		stored.Snapshot.Index != durable.Snapshot {
 		c.Fail("store",
-			"the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, but %+v, one at %d and from %d to %d were durable",
+			"the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, "+
+				"but %+v, a snapshot at %d and the log from %d to %d were durable",
 			s.ID, stored.HardState, stored.Snapshot.Index, stored.Base, stored.Last, durable.Hard, durable.Snapshot,
 			durable.Base, durable.Last)
 		return
@@ -160,11 +171,11 @@ func (c *Checker) Recovered(s *cluster.Server) {
 	}
 }
 
-// Grow makes a table long enough for a number.
+// Grow extends a table with zero values until number is a valid index.
 func Grow[T any](table []T, number uint64) []T {
 	var zero T
 	if number > referencelog.TableMax {
-		panic("a number that makes no sense")
+		panic("the index or term is implausibly large")
 	}
 	for uint64(len(table)) <= number {
 		table = append(table, zero)

@@ -8,14 +8,16 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// foreignEvery is how many messages arrive for each that is tried as another cluster's. Each try copies a node.
+// One in foreignEvery received messages is also given to a copy of the node with a different cluster ID. Trying every
+// message would be slow, because each attempt copies the node.
 const foreignEvery = 64
 
 func init() {
 	addStepInvariant(invariant{
 		Rule: rules.Rule{
 			Name: "other-cluster", Class: rules.Invariant,
-			Why: "Another cluster may have the same addresses and members. Its terms and entries mean nothing here, so a node refuses its messages.",
+			Why: "Another cluster may have the same addresses and member IDs. " +
+				"Its terms and entries mean nothing in this cluster, so a node must reject its messages.",
 		},
 		broken: func(v *stepView) string {
 			if v.in.Kind != raft.Receive || v.Messages%foreignEvery != 0 || v.node.Role() == raft.Stopped {

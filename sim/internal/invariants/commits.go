@@ -9,7 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// checkLeaderStep checks a step of a leader. s.LastState still holds the state before it.
+// checkLeaderStep checks a step after which the node is a leader. s.LastState still holds the state from before the
+// step.
 func (c *Checker) checkLeaderStep(s *cluster.Server, in *raft.Input) {
 	c.Evaluated[rules.AtLeaderStep]++
 	n := s.Driver.Node()
@@ -34,16 +35,16 @@ func (c *Checker) checkLeaderStep(s *cluster.Server, in *raft.Input) {
 	}
 }
 
-// CheckCommit checks that a leader commits what is of its own term (§3.6.2) and on
-// the disks of a quorum of both halves of the configuration that was in force,
-// and extends the one chain of committed entries. An entry whose body the leader has
-// lost is not on its own disk.
+// CheckCommit checks a leader's new commit index, and records the newly committed entries. The entry at that index must
+// be from the leader's own term (§3.6.2), must be durable on a quorum of the configuration that was in force, and must
+// extend the log that is already committed. The leader does not count towards the quorum if one of these entries is
+// damaged on its own disk.
 func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 	c.Evaluated[rules.AtLeaderCommit]++
 	commit := n.Commit()
 	log := &s.Disk.WrittenLog
 	if commit > log.Last {
-		c.Fail("commit-safety", "leader %d of term %d commits %d, but its log ends at %d", s.ID, n.Term(), commit, log.Last)
+		c.Fail("commit-safety", "leader %d of term %d commits entry %d, but its log ends at %d", s.ID, n.Term(), commit, log.Last)
 		return
 	}
 	entry := log.At(commit)
@@ -53,19 +54,23 @@ func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 		return
 	}
 	if commit <= c.CommitIndex() {
-		return // compared when the step has been carried out
+		return // Settled compares the entry with the committed log after the step.
 	}
-	if !c.Quorum(&s.LastState.Configuration, func(durable *referencelog.Log, _ uint8) bool {
-		own := durable == &s.Disk.DurableLog
-		return durable.Last >= commit && durable.Entries[commit].Hash == entry.Hash &&
-			!(own && s.Disk.FirstLost(s.LastState.Commit, commit) != 0)
-	}) {
-		c.Fail("durable-quorum", "leader %d of term %d commits %d, which is not on the disks of a quorum of %s",
+	holdsEntry := func(durable *referencelog.Log, _ uint8) bool {
+		if durable.Last < commit || durable.Entries[commit].Hash != entry.Hash {
+			return false
+		}
+		isLeadersLog := durable == &s.Disk.DurableLog
+		return !isLeadersLog || s.Disk.FirstLost(s.LastState.Commit, commit) == 0
+	}
+	if !c.Quorum(&s.LastState.Configuration, holdsEntry) {
+		c.Fail("durable-quorum", "leader %d of term %d commits entry %d, which is not durable on a quorum of %s",
 			s.ID, n.Term(), commit, membership.Describe(&s.LastState.Configuration))
 		return
 	}
 	if log.Base > c.CommitIndex() || log.At(c.CommitIndex()).Hash != c.Committed[c.CommitIndex()].Hash {
-		c.Fail("commit-safety", "leader %d of term %d commits %d on another log than the one committed up to %d",
+		c.Fail("commit-safety",
+			"leader %d of term %d commits entry %d, but its log differs from the committed log, which ends at %d",
 			s.ID, n.Term(), commit, c.CommitIndex())
 		return
 	}
@@ -77,8 +82,8 @@ func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 	}
 }
 
-// Settled checks, after a step's effects, that the node's commit index covers only committed
-// entries.
+// Settled checks that a node's commit index covers only committed entries. It is called after the effects of a step
+// have been carried out.
 func (c *Checker) Settled(s *cluster.Server) {
 	if c.Options.BlackBoxOnly {
 		return
@@ -95,17 +100,18 @@ func (c *Checker) Settled(s *cluster.Server) {
 	c.Evaluated[rules.AtCommit]++
 	switch {
 	case commit > c.CommitIndex():
-		c.Fail("commit-safety", "server %d takes %d to be committed, but only %d are", s.ID, commit, c.CommitIndex())
+		c.Fail("commit-safety", "server %d has commit index %d, but entries are committed only up to %d",
+			s.ID, commit, c.CommitIndex())
 	case !log.Holds(commit):
-		c.Fail("commit-safety", "server %d takes %d to be committed, but its log ends at %d", s.ID, commit, log.Last)
+		c.Fail("commit-safety", "server %d has commit index %d, but its log ends at %d", s.ID, commit, log.Last)
 	case log.At(commit).Hash != c.Committed[commit].Hash:
-		c.Fail("commit-safety", "server %d takes entry %d of term %d to be committed, but one of term %d was",
+		c.Fail("commit-safety", "server %d considers entry %d of term %d committed, but the committed entry has term %d",
 			s.ID, commit, log.At(commit).Term, c.Committed[commit].Term)
 	}
 }
 
-// CheckMatchIndex checks a leader's match index for a follower in the same term. In a later term
-// the follower's log may have changed.
+// CheckMatchIndex checks that a follower's durable log agrees with the leader's log up to the match index. A follower
+// in a different term is skipped, because another leader may have changed its log.
 func (c *Checker) CheckMatchIndex(leader *cluster.Server, follower raft.Member) {
 	c.Evaluated[rules.AtReply]++
 	durable, _ := c.DurableLog(follower)
@@ -117,13 +123,14 @@ func (c *Checker) CheckMatchIndex(leader *cluster.Server, follower raft.Member) 
 	}
 }
 
-// Applied checks that all state machines reach the same result (State Machine Safety, §3.6.3). It
-// reports whether this one is the first to reach its index.
+// Applied checks that all state machines have the same state at the same index (State Machine Safety, §3.6.3). It
+// reports whether this server is the first to apply the index.
 func (c *Checker) Applied(s *cluster.Server) bool {
 	c.Evaluated[rules.AtApply]++
 	index := s.Machine.Index
 	if index > c.CommitIndex() && !c.Options.BlackBoxOnly {
-		c.Fail("state-machine-safety", "server %d applied entry %d, but only %d are committed", s.ID, index, c.CommitIndex())
+		c.Fail("state-machine-safety", "server %d applied entry %d, but entries are committed only up to %d",
+			s.ID, index, c.CommitIndex())
 		return false
 	}
 	c.Results = Grow(c.Results, uint64(index))
@@ -133,14 +140,14 @@ func (c *Checker) Applied(s *cluster.Server) bool {
 		c.Results[index] = result
 	}
 	if c.Results[index] != result {
-		c.Fail("state-machine-safety", "server %d has another state than others had after entry %d", s.ID, index)
+		c.Fail("state-machine-safety", "server %d has a different state after entry %d than other servers had", s.ID, index)
 	}
 	c.checkDurability(s)
 	return first
 }
 
-// SnapshotSaved checks that equal states are saved as equal bytes: a snapshot may come from
-// any server.
+// SnapshotSaved checks that all snapshots at one index have the same bytes, because a follower may receive the snapshot
+// from any server.
 func (c *Checker) SnapshotSaved(s *cluster.Server, digest uint64) {
 	c.Evaluated[rules.AtSnapshot]++
 	index := s.Machine.Index
@@ -149,6 +156,6 @@ func (c *Checker) SnapshotSaved(s *cluster.Server, digest uint64) {
 		c.snapshotDigests[index] = digest
 	}
 	if c.snapshotDigests[index] != digest {
-		c.Fail("state-machine-safety", "server %d saves the state after entry %d as other bytes than others did", s.ID, index)
+		c.Fail("state-machine-safety", "server %d saves a different snapshot at index %d than other servers did", s.ID, index)
 	}
 }

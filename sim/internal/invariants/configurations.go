@@ -8,9 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// CheckConfigurationChange checks a leader's new configuration against the one before: one change
-// at a time, none before an entry of the leader's term is committed, and every
-// change of voters through a joint configuration (§4.3).
+// CheckConfigurationChange checks a leader's new configuration against the previous configuration. A leader makes one
+// change at a time, makes no change before it has committed an entry of its own term, and changes the voters only
+// through a joint configuration (§4.3).
 func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configuration) {
 	n := s.Driver.Node()
 	before := &s.LastState
@@ -36,7 +36,8 @@ func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 	}
 	c.checkPromotions(s, old, next)
 	if before.Configured > n.Commit() {
-		c.Fail("configuration-safety", "leader %d of term %d changes the configuration while that at %d is not committed",
+		c.Fail("configuration-safety",
+			"leader %d of term %d changes the configuration while the configuration at index %d is not committed",
 			s.ID, n.Term(), before.Configured)
 	}
 	if commit := n.Commit(); s.Disk.WrittenLog.Holds(commit) && s.Disk.WrittenLog.At(commit).Term != n.Term() {
@@ -45,8 +46,8 @@ func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 	}
 }
 
-// checkPromotions checks that each new voter was a learner that has on its disk what
-// is committed, so that the cluster need not wait for it (§4.2.1).
+// checkPromotions checks that each new voter was a learner that had caught up with the committed log, so that commits
+// need not wait for the new voter (§4.2.1).
 func (c *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configuration) {
 	for added := next.Voters &^ (old.Voters | old.Outgoing); added != 0; added &= added - 1 {
 		slot := membership.FirstSlot(added)
@@ -54,14 +55,15 @@ func (c *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configurati
 		durable, _ := c.DurableLog(m)
 		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < c.neededForVote(s) {
 			c.Fail("configuration-safety",
-				"leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
+				"leader %d of term %d makes %v a voter, but that member was not a learner that had caught up",
 				s.ID, s.Driver.Node().Term(), m)
 		}
 	}
 }
 
-// neededForVote returns the last entry that a learner must have. If the leader promotes by rounds, it may lack what was
-// committed in the present round and the one before. A third stall timeout allows for slow clocks.
+// neededForVote returns the last index that a learner must have before it is promoted. With a stall timeout, the leader
+// measures catching up in rounds, so the learner may lack the entries that were committed in the current round and the
+// previous round. A third stall timeout allows for slow clocks.
 func (c *Checker) neededForVote(leader *cluster.Server) raft.Index {
 	index := min(leader.LastState.Commit, c.CommitIndex())
 	for c.Committed[index].In >= leader.LastState.Term && c.Now-c.Committed[index].At < 3*c.Options.StallTimeout {

@@ -11,17 +11,20 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// sentVotes record the votes that were sent, by term and candidate. A crash can't undo a sent vote.
+// sentVotes records the votes that servers have sent, by term and candidate. A vote stays recorded when the voter
+// crashes, because the candidate may still receive it.
+//
+// The candidacies of a term form a linked list. A link is a position in candidates plus one, and 0 ends the list.
 type sentVotes struct {
-	byTerm     []int32 // the first candidacy of a term, plus one
+	byTerm     []int32 // the link to the first candidacy of each term
 	candidates []candidacy
 }
 
-// A candidacy is one candidate's votes in a term, a bit for each incarnation.
+// A candidacy holds the votes for one candidate in one term.
 type candidacy struct {
 	member raft.Member
-	voters uint64
-	next   int32
+	voters uint64 // bit i is set if the server whose Incarnation is i has voted
+	next   int32  // the link to the next candidacy of the term
 }
 
 // Reset forgets all votes.
@@ -30,7 +33,7 @@ func (v *sentVotes) Reset() {
 	v.candidates = v.candidates[:0]
 }
 
-// of is a member's candidacy in a term.
+// of returns a member's candidacy in a term, and creates the candidacy if necessary.
 func (v *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
 	v.byTerm = Grow(v.byTerm, uint64(term))
 	for at := v.byTerm[term]; at != 0; at = v.candidates[at-1].next {
@@ -43,8 +46,8 @@ func (v *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
 	return &v.candidates[len(v.candidates)-1]
 }
 
-// Add records a vote. It returns false if the incarnation has already voted for another
-// candidate.
+// Add records a vote for m by the server with the given incarnation number. It returns false if that server has already
+// voted for another candidate in the term.
 func (v *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 	v.of(term, m).voters |= 1 << incarnation
 	for at := v.byTerm[term]; at != 0; at = v.candidates[at-1].next {
@@ -55,7 +58,8 @@ func (v *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 	return true
 }
 
-// Sent checks a message that leaves a server: what it says must be durable.
+// Sent checks a message that a server is sending. Any term, vote or entry that the message reports must already be
+// durable (§3.8).
 func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	if to := c.Find(m.To.ID); to != nil {
 		c.CountRareInSent(s, m, to.Slot)
@@ -69,8 +73,9 @@ func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	c.Evaluated[rules.AtSend]++
 	c.CheckMessageSize(s, m)
 	hard := &s.Disk.DurableLog.Hard
-	claims := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject)
-	if claims && hard.Term < m.Term {
+	// A pre-vote request and a granted pre-vote carry a future term, which the sender has not adopted or stored.
+	reportsOwnTerm := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject)
+	if reportsOwnTerm && hard.Term < m.Term {
 		c.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk",
 			s.ID, cluster.FormatMessage(m), hard.Term)
 		return
@@ -85,22 +90,22 @@ func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	}
 }
 
-// CheckVote checks that a vote being sent is durable, and the only one of its term.
+// CheckVote checks that a vote is durable before it is sent, and that the server has cast no other vote in the term.
 func (c *Checker) CheckVote(s *cluster.Server, term raft.Term, candidate raft.Member) {
 	c.Evaluated[rules.AtVote]++
 	hard := &s.Disk.DurableLog.Hard
 	if hard.Term == term && hard.Vote != candidate {
-		c.Fail("persist-before-send", "server %d tells of its vote for %v in term %d, but has %v on its disk",
+		c.Fail("persist-before-send", "server %d sent its vote for %v in term %d, but the vote on its disk is %v",
 			s.ID, candidate, term, hard.Vote)
 		return
 	}
 	if !c.Ballots.Add(term, candidate, s.Incarnation) {
-		c.Fail("one-vote", "server %d voted for %v in term %d, having voted for another", s.ID, candidate, term)
+		c.Fail("one-vote", "server %d voted for %v in term %d after voting for another candidate", s.ID, candidate, term)
 	}
 }
 
-// CheckElection checks an election: one leader a term, elected by a quorum of both halves
-// of its configuration, with everything committed before.
+// CheckElection checks a new leader. It must be the only leader of its term, must have votes from a quorum (from both
+// quorums in a joint configuration), and must have every entry that was committed in an earlier term.
 func (c *Checker) CheckElection(s *cluster.Server) {
 	c.Coverage[coverage.Elections]++
 	c.Evaluated[rules.AtElection]++
@@ -108,7 +113,7 @@ func (c *Checker) CheckElection(s *cluster.Server) {
 	term := n.Term()
 	c.Leaders = Grow(c.Leaders, uint64(term))
 	if other := c.Leaders[term]; other != (raft.Member{}) {
-		c.Fail("election-safety", "server %d leads in term %d, in which %v has led", s.ID, term, other)
+		c.Fail("election-safety", "server %d leads in term %d, but %v was already elected in that term", s.ID, term, other)
 		return
 	}
 	c.countRareInElection(s, term)
@@ -116,11 +121,10 @@ func (c *Checker) CheckElection(s *cluster.Server) {
 	if hard := &s.Disk.DurableLog.Hard; hard.Term == term && hard.Vote == s.Member {
 		c.CheckVote(s, term, s.Member)
 	}
-	if voters := c.Ballots.of(term, s.Member).voters; !c.Quorum(&s.LastState.Configuration,
-		func(_ *referencelog.Log, incarnation uint8) bool {
-			return voters>>incarnation&1 != 0
-		}) {
-		c.Fail("vote-quorum", "server %d leads in term %d with %d votes, which are no quorum of %s",
+	voters := c.Ballots.of(term, s.Member).voters
+	hasVoted := func(_ *referencelog.Log, incarnation uint8) bool { return voters>>incarnation&1 != 0 }
+	if !c.Quorum(&s.LastState.Configuration, hasVoted) {
+		c.Fail("vote-quorum", "server %d leads in term %d with %d votes, which are not a quorum of %s",
 			s.ID, term, bits.OnesCount64(voters), membership.Describe(&s.LastState.Configuration))
 		return
 	}
@@ -129,16 +133,17 @@ func (c *Checker) CheckElection(s *cluster.Server) {
 }
 
 func (c *Checker) recordLeader(s *cluster.Server, term raft.Term) {
-	if term > c.Elected { // an election may be won late
+	// Delayed votes can elect a leader after a later term already has a leader.
+	if term > c.Elected {
 		c.Elected = term
 		c.Leader = s
 	}
 	c.Workload.Elected(s)
 }
 
-// checkLeaderCompleteness checks that a new leader has all that was committed in earlier terms
-// (Leader Completeness, §3.6.3). What was committed in later ones says nothing:
-// an election may be won late.
+// checkLeaderCompleteness checks that a new leader has every entry that was committed in an earlier term (Leader
+// Completeness, §3.6.3). Entries committed in later terms are ignored, because delayed votes can elect a leader whose
+// term is already over.
 func (c *Checker) checkLeaderCompleteness(s *cluster.Server, term raft.Term) {
 	index := c.CommitIndex()
 	for index > 0 && c.Committed[index].In >= term {

@@ -10,10 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// An entryTable holds the hash of the chain up to every entry ever written, by
-// index and term: by Log Matching (§3.5) there is one for each.
+// An entryTable holds, for every entry that was ever written, the hash of the log up to that entry. By Log Matching
+// (§3.5), an index and a term determine that hash.
+//
+// The entries at one index form a linked list. A link is a position in chains plus one, and 0 ends the list.
 type entryTable struct {
-	byIndex []int32 // the first of an index, plus one
+	byIndex []int32 // the link to the first entry at each index
 	chains  []chain
 }
 
@@ -27,7 +29,7 @@ func (t *entryTable) reset() {
 	t.chains = t.chains[:0]
 }
 
-// add notes an entry. It returns false if there is another of this index and term.
+// add records an entry. It returns false if an entry with the same index and term has a different hash.
 func (t *entryTable) add(index raft.Index, entry referencelog.Entry) bool {
 	t.byIndex = Grow(t.byIndex, uint64(index))
 	for at := t.byIndex[index]; at != 0; at = t.chains[at-1].next {
@@ -56,7 +58,7 @@ func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Wr
 	case raft.WriteCompact:
 		c.Evaluated[rules.AtCompaction]++
 		if w.Index > c.CommitIndex() {
-			c.Fail("commit-safety", "server %d compacts its log up to %d, but only %d are committed",
+			c.Fail("commit-safety", "server %d compacts its log up to %d, but entries are committed only up to %d",
 				d.Owner.ID, w.Index, c.CommitIndex())
 		}
 	case raft.WriteRepair:
@@ -69,7 +71,7 @@ func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Wr
 	pending.Apply(log, nil)
 }
 
-// checkHardState checks that terms never fall, and votes never change in one.
+// checkHardState checks that the stored term never decreases, and that the stored vote never changes within a term.
 func (c *Checker) checkHardState(d *storage.Disk, w *raft.Write) {
 	c.Evaluated[rules.AtHardState]++
 	old := &d.WrittenLog.Hard
@@ -78,13 +80,13 @@ func (c *Checker) checkHardState(d *storage.Disk, w *raft.Write) {
 	case hard.Term < old.Term:
 		c.Fail("term-monotonic", "server %d saves term %d after %d", d.Owner.ID, hard.Term, old.Term)
 	case hard.Term == old.Term && old.Vote != raft.Member{} && hard.Vote != old.Vote:
-		c.Fail("one-vote", "server %d saves a vote for %v after one for %v in term %d",
+		c.Fail("one-vote", "server %d saves a vote for %v after a vote for %v in term %d",
 			d.Owner.ID, hard.Vote, old.Vote, hard.Term)
 	}
 }
 
-// checkTruncation checks a truncation: never of what is committed, never by a leader,
-// never of what the leader of the term counts on.
+// checkTruncation checks the removal of the entries from index on. A leader never truncates its own log, and a follower
+// never removes an entry that the leader of its term counts as replicated.
 func (c *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 	s := c.Servers[d.Owner.Slot]
 	c.Coverage[coverage.Truncations]++
@@ -94,17 +96,17 @@ func (c *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 	if n.Role() == raft.Leader {
 		c.Fail("leader-append-only", "server %d removes its log from %d on as leader of term %d", s.ID, index, n.Term())
 	}
-	if leader := c.Leader; leader != nil && leader.Up && leader.LastState.Role == raft.Leader &&
-		leader.LastState.Term == n.Term() {
+	leader := c.Leader
+	if leader != nil && leader.Up && leader.LastState.Role == raft.Leader && leader.LastState.Term == n.Term() {
 		if match := leader.MatchOf(s.Member); match >= index {
-			c.Fail("match-index", "server %d removes its log from %d on, but leader %d of term %d counts on it up to %d",
+			c.Fail("match-index", "server %d removes its log from %d on, but leader %d of term %d has match index %d for it",
 				s.ID, index, leader.ID, n.Term(), match)
 		}
 	}
 }
 
-// CheckConflict checks, before a truncation, that the message that calls for it has
-// an entry of another term in that place (§3.5).
+// CheckConflict checks that a truncation is justified (§3.5). The removed entries must not be committed, and the Append
+// that causes the truncation must have an entry with a different term at index.
 func (c *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.Index) {
 	m := &in.Message
 	log := &s.Disk.WrittenLog
@@ -113,28 +115,30 @@ func (c *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.In
 		c.Fail("commit-safety", "server %d removes its log from %d on, but knows that it is committed up to %d",
 			s.ID, index, s.LastState.Commit)
 	case in.Kind != raft.Receive || m.Kind != raft.Append || index <= m.Index || index > m.Last:
-		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, and no message calls for it", s.ID, index)
+		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, but received no conflicting entry", s.ID, index)
 	case !log.Holds(index):
-		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, but it ends at %d", s.ID, index, log.Last)
+		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, but the log ends at %d", s.ID, index, log.Last)
 	case log.At(index).Term == m.EntryTerm:
-		c.Fail("truncate-on-conflict", "server %d removes entry %d of term %d to put the same in its place",
+		c.Fail("truncate-on-conflict", "server %d removes entry %d of term %d although the leader sent the same entry",
 			s.ID, index, m.EntryTerm)
 	}
 }
 
-// checkAppend checks new entries against all that were ever written.
+// checkAppend checks new entries for Log Matching against every entry that any server has written, and appends them to
+// the reference log.
 func (c *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
 	log := &d.WrittenLog
 	c.Evaluated[rules.AtEntry] += uint64(len(w.Entries))
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		if e.Term < log.At(log.Last).Term {
-			c.Fail("log-matching", "server %d has entry %d of term %d after one of term %d",
+			c.Fail("log-matching", "server %d has entry %d of term %d after an entry of term %d",
 				d.Owner.ID, e.Index, e.Term, log.At(log.Last).Term)
 		}
 		entry := referencelog.Entry{Term: e.Term, Hash: referencelog.HashEntry(log.At(log.Last).Hash, e)}
 		if !c.entries.add(e.Index, entry) {
-			c.Fail("log-matching", "server %d has another entry %d of term %d than was written before, or another log before it",
+			c.Fail("log-matching",
+				"server %d writes entry %d of term %d, but its log up to there differs from another log with that entry",
 				d.Owner.ID, e.Index, e.Term)
 		}
 		log.Put(entry)
@@ -145,7 +149,7 @@ func (c *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
 	}
 }
 
-// checkInstall checks that a snapshot is one of what is committed.
+// checkInstall checks that an installed snapshot ends at a committed entry.
 func (c *Checker) checkInstall(d *storage.Disk, s *raft.Snapshot, pending *referencelog.Write) {
 	c.Coverage[coverage.Installs]++
 	c.Evaluated[rules.AtInstall]++
@@ -162,7 +166,7 @@ func (c *Checker) checkInstall(d *storage.Disk, s *raft.Snapshot, pending *refer
 	pending.Entry = c.Committed[s.Index].Entry
 }
 
-// Persisted checks what has become durable.
+// Persisted checks a write that has become durable. The commit index on disk must not be beyond the log on disk.
 func (c *Checker) Persisted(d *storage.Disk, pending *referencelog.Write) {
 	s := c.Servers[d.Owner.Slot]
 	if c.Refinement != nil {
@@ -185,10 +189,10 @@ func (c *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
 	c.Evaluated[rules.AtAcknowledgement]++
 	durable := &s.Disk.DurableLog
 	if durable.Hard.Term != m.Term {
-		return // delayed from an earlier term; a later leader may have changed the log
+		return // The reply is from an earlier term, and a later leader may have changed the log since.
 	}
 	if m.Index > durable.Last {
-		c.Fail("persist-before-send", "server %d acknowledges entries up to %d in term %d, but has only %d on its disk",
+		c.Fail("persist-before-send", "server %d acknowledges entries up to %d in term %d, but its durable log ends at %d",
 			s.ID, m.Index, m.Term, durable.Last)
 		return
 	}
@@ -199,8 +203,8 @@ func (c *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
 	c.checkReplica(leader, s.ID, durable, m.Index)
 }
 
-// CheckReplyIndex checks that a follower acknowledges only the message's entries or committed
-// ones, not whatever else its log holds (§3.5).
+// CheckReplyIndex checks that a follower acknowledges no index beyond both the leader's message and its own commit
+// index. Any further entries in the follower's log may differ from the leader's entries (§3.5).
 func (c *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.Effects) {
 	limit := s.Driver.Node().Commit()
 	switch m.Kind {
@@ -215,13 +219,13 @@ func (c *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.
 			c.checkNoLostBody(s, reply)
 		}
 		if reply.Kind == raft.AppendReply && !reply.Reject && reply.Index > limit {
-			c.Fail("match-index", "server %d acknowledges entries up to %d, but was told of those up to %d only",
+			c.Fail("match-index", "server %d acknowledges entries up to %d, but knows only that its log matches up to %d",
 				s.ID, reply.Index, limit)
 		}
 	}
 }
 
-// checkReplica checks that a follower has on its disk what a leader counts on.
+// checkReplica checks that a follower's durable log matches the leader's log up to index.
 func (c *Checker) checkReplica(leader *cluster.Server, follower raft.ID, durable *referencelog.Log, index raft.Index) {
 	log := &leader.Disk.WrittenLog
 	if !log.Holds(index) || index < durable.Base {
@@ -229,7 +233,7 @@ func (c *Checker) checkReplica(leader *cluster.Server, follower raft.ID, durable
 	}
 	if index > durable.Last || durable.At(index).Hash != log.At(index).Hash {
 		c.Fail("match-index",
-			"leader %d of term %d counts on server %d up to %d, which has not the same on its disk, or only up to %d",
+			"leader %d of term %d counts server %d as matching up to %d, but that server's durable log differs or ends at %d",
 			leader.ID, leader.LastState.Term, follower, index, durable.Last)
 	}
 }

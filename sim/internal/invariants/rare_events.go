@@ -15,7 +15,8 @@ type rareEvent struct {
 	occurs func(*stepView) bool
 }
 
-// Rare events by the kind of step. A new one is a line here.
+// These tables list the rare events that can be detected in a single step, grouped by the kind of step. To add a rare
+// event, add its name and its detector to the table for its kind of step.
 var (
 	inAnyStep = []rareEvent{
 		{coverage.NewRare("store full to the last entry"), func(v *stepView) bool { return v.in.Room.Entries == 0 }},
@@ -117,7 +118,7 @@ var (
 	}
 )
 
-// inMessage has the rare events of each kind of message.
+// inMessage lists the rare events by the kind of the received message.
 var inMessage = [raft.FetchEntryReply + 1][]rareEvent{
 	raft.Append: inAppend, raft.AppendReply: inAppendReply, raft.SnapshotChunk: inSnapshotChunk,
 	raft.TimeoutNow: inTimeoutNow, raft.PreVote: inPreVote, raft.Vote: inVote,
@@ -129,7 +130,7 @@ func (c *Checker) CountRareEvents(s *cluster.Server, in *raft.Input, out *raft.E
 	c.countRareEventsInStep()
 }
 
-// countRareEventsInStep counts the rare events in the present step.
+// countRareEventsInStep counts the rare events in the step that c.view describes.
 func (c *Checker) countRareEventsInStep() {
 	in := c.view.in
 	out := c.view.out
@@ -160,7 +161,7 @@ func (c *Checker) countRareEventsInStep() {
 	}
 }
 
-// countIn counts those of some rare events that the present step shows.
+// countIn counts each of the given rare events that occurs in the current step.
 func (c *Checker) countIn(events []rareEvent) {
 	for i := range events {
 		if events[i].occurs(&c.view) {
@@ -169,7 +170,7 @@ func (c *Checker) countIn(events []rareEvent) {
 	}
 }
 
-// rememberForced notes the term in which a server campaigns because it was told to.
+// rememberForced records the term in which a server campaigns because of a leadership transfer (TimeoutNow).
 func (c *Checker) rememberForced() {
 	v := &c.view
 	if v.node.Role() != raft.Candidate {
@@ -181,12 +182,12 @@ func (c *Checker) rememberForced() {
 	}
 }
 
-// leaderBefore reports whether the node led, and has not begun to campaign.
+// leaderBefore reports whether the node was a leader before the step, and is not a candidate after it.
 func (v *stepView) leaderBefore() bool {
 	return v.before.Role == raft.Leader && v.node.Role() != raft.Candidate
 }
 
-// receivers are the servers that the step sends something, a bit each.
+// receivers returns the set of servers to which the step sends a message, with one bit for each server.
 func (v *stepView) receivers() uint16 {
 	sent := uint16(0)
 	for i := range v.out.Messages[:v.out.Count] {
@@ -200,20 +201,20 @@ func (v *stepView) bringsEntries() bool {
 	return v.in.Message.Last != v.in.Message.Index && v.in.Message.Term >= v.before.Term
 }
 
-// fromOutside reports whether the sender is no member.
+// fromOutside reports whether the node has a configuration and the sender is not a member of it.
 func (v *stepView) fromOutside() bool {
 	return v.before.Configuration.Find(v.in.Message.From) == 0 && v.before.Configuration.AllMembers() != 0
 }
 
-// refuses reports whether a vote is refused, and grants whether one is given in a term that is not
-// over.
+// refuses reports whether the step rejects a vote or pre-vote request.
 func (v *stepView) refuses() bool { return v.out.Count > 0 && v.out.Messages[0].Reject }
 
+// grants reports whether the step grants a vote request that is not from an earlier term.
 func (v *stepView) grants() bool {
 	return v.out.Count > 0 && !v.out.Messages[0].Reject && v.in.Message.Term >= v.before.Term
 }
 
-// repeated reports whether the candidate had this vote already.
+// repeated reports whether the node had already voted for the sender in the message's term.
 func (v *stepView) repeated() bool {
 	return v.before.Term == v.in.Message.Term && v.before.Vote == v.in.Message.From
 }
@@ -226,7 +227,7 @@ func (v *stepView) candidateIsUpToDate() bool {
 	return m.LogTerm > mine || (m.LogTerm == mine && m.Index >= log.Last)
 }
 
-// backsUpOverTerms reports whether a follower's hint takes its leader back over several terms.
+// backsUpOverTerms reports whether a follower's rejection makes the leader skip back over the entries of several terms.
 func (v *stepView) backsUpOverTerms(m *raft.Message) bool {
 	log := &v.server.Disk.WrittenLog
 	if v.before.Role != raft.Leader || m.Term != v.before.Term || !log.Holds(m.Index) || !log.Holds(m.Last) || m.Last >= m.Index {
@@ -238,7 +239,7 @@ func (v *stepView) backsUpOverTerms(m *raft.Message) bool {
 	return low < next && next < high
 }
 
-// splitVote reports whether the votes of a term went to several and made no leader.
+// splitVote reports whether several candidates received votes in a term and none of them was elected.
 func (c *Checker) splitVote(term raft.Term) bool {
 	if uint64(term) >= uint64(len(c.Ballots.byTerm)) ||
 		(uint64(term) < uint64(len(c.Leaders)) && c.Leaders[term] != (raft.Member{})) {
@@ -248,7 +249,8 @@ func (c *Checker) splitVote(term raft.Term) bool {
 	return first != 0 && c.Ballots.candidates[first-1].next != 0
 }
 
-// CountRareInSent looks at a message on its way to a server.
+// CountRareInSent tracks whether the leader is pipelining entries or sending a snapshot to the server in slot to, and
+// counts snapshot chunks that are sent again.
 func (c *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	switch bit := uint16(1) << to; m.Kind {
 	case raft.Append:
@@ -271,7 +273,7 @@ func (c *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) 
 	}
 }
 
-// countRareInElection looks at a new leader.
+// countRareInElection counts the rare events in the election of s.
 func (c *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 	s.RareEventState.Pipelining = 0
 	s.RareEventState.Snapshotting = 0
@@ -291,7 +293,7 @@ func (c *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 	}
 }
 
-// countRareInChange looks at a leader's new configuration.
+// countRareInChange counts the rare events in a leader's change from configuration old to next.
 func (c *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configuration) {
 	if old.Outgoing != 0 {
 		c.CountRare(coverage.JointLeave)
@@ -320,9 +322,9 @@ func (c *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configura
 	}
 }
 
-// CountRareInTruncation looks for what was on the disks of a quorum and yet not
-// committed: an old term's entry, that only an entry of the leader's own term
-// would have made safe (§3.6.2, Figure 3.7).
+// CountRareInTruncation counts the removal of an entry that was durable on a quorum but not committed. This is the
+// situation of Figure 3.7: an entry of an earlier term is safe only after the leader has committed an entry of its own
+// term (§3.6.2).
 func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	log := &s.Disk.WrittenLog
 	if !log.Holds(index) {
@@ -336,7 +338,7 @@ func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	}
 }
 
-// CountRareInLease looks at a leader that holds no lease any more.
+// CountRareInLease counts why a leader has refused a lease read: it began a leadership transfer, or its lease expired.
 func (c *Checker) CountRareInLease(s *cluster.Server) {
 	if s.LastState.Role != raft.Leader {
 		return
@@ -349,7 +351,7 @@ func (c *Checker) CountRareInLease(s *cluster.Server) {
 	}
 }
 
-// countRareInRead looks at a read that is served.
+// countRareInRead counts the rare events in a read that is being served.
 func (c *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, acked raft.Index) {
 	switch {
 	case point.Mode == raft.Stale && s.Machine.Index < c.Acked:
@@ -362,7 +364,7 @@ func (c *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, acke
 	}
 }
 
-// CountRareInCrash looks at a server that goes down, before it does.
+// CountRareInCrash counts the rare events in a crash. It must be called before the server's process ends.
 func (c *Checker) CountRareInCrash(s *cluster.Server) {
 	if len(s.Disk.Pending.Waiting()) > 0 {
 		c.CountRare(coverage.CrashWithWrites)

@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// CheckFate checks the outcome that a client gets for a proposal.
+// CheckFate checks that a proposal is reported as committed, or as superseded by another entry, only if that is true.
 func (c *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term, fate raft.Fate) {
 	c.Evaluated[rules.AtProposalOutcome]++
 	switch fate {
@@ -30,8 +30,11 @@ func (c *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term,
 	}
 }
 
-// CheckRead checks that a read sees all that was acknowledged before it began, and the same state
-// as other servers at that index.
+// readModeNames are the names of the read modes in failure messages.
+var readModeNames = [...]string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"}
+
+// CheckRead checks that a read sees at least the index acked, which clients had seen before the read began. It also
+// checks that the server reads the same state that other servers had at its applied index.
 func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, acked raft.Index) {
 	c.Coverage[coverage.Reads]++
 	c.Evaluated[rules.AtRead]++
@@ -40,13 +43,15 @@ func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, acked raft
 	applied := s.Machine.Index
 	switch {
 	case index < acked:
-		c.Fail("read-safety", "server %d read at %d, but %d had been acknowledged before the read began (mode %d)",
-			s.ID, index, acked, point.Mode)
+		c.Fail("read-safety", "server %d served a %s read at index %d, but entry %d had been acknowledged before the read began",
+			s.ID, readModeNames[point.Mode], index, acked)
 	case applied < acked:
-		c.Fail("read-safety", "server %d served a read from a state at %d, but %d had been acknowledged before it began",
+		c.Fail("read-safety",
+			"server %d served a read after applying only up to %d, but entry %d had been acknowledged before the read began",
 			s.ID, applied, acked)
 	case uint64(applied) < uint64(len(c.Results)) && applied > 0 && c.Results[applied] != s.Machine.Result():
-		c.Fail("read-safety", "server %d read another value than the log up to %d makes", s.ID, applied)
+		c.Fail("read-safety", "server %d served a read from a state that differs from the result of the log up to %d",
+			s.ID, applied)
 	}
 	if c.Refinement != nil && !c.Options.BlackBoxOnly {
 		c.Refinement.serves(s)
@@ -56,8 +61,8 @@ func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, acked raft
 	}
 }
 
-// CheckLease checks that no other leader was elected during a lease, unless clocks exceed the
-// configured error.
+// CheckLease checks a read that a leader serves from its lease: no leader of a later term may exist or be electable. If
+// the run's clocks drift more than the configured bound, leases can't hold, and a violation is only counted.
 func (c *Checker) CheckLease(s *cluster.Server) {
 	if c.Options.BlackBoxOnly {
 		return
@@ -71,7 +76,7 @@ func (c *Checker) CheckLease(s *cluster.Server) {
 	case !c.Options.ClocksWithinBound():
 		c.Coverage[coverage.BrokenLeases]++
 	default:
-		c.Fail("lease", "server %d serves a read by its lease of term %d, but %v leads in term %d",
+		c.Fail("lease", "server %d serves a read from its lease of term %d, but %v was elected in term %d",
 			s.ID, term, c.Leaders[c.Elected], c.Elected)
 	}
 }

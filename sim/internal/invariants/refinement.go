@@ -9,18 +9,17 @@ import (
 	"github.com/driftless-raft/driftless/spec"
 )
 
-// A Refinement follows a run with the specification (docs/internals/spec.md).
+// A Refinement checks that every step of a run corresponds to an action of the specification (docs/internals/spec.md).
 //
-// All entries have the hash of the chain of entries that they end as their value.
-// A follower's are the ones that its leader made; that they say the same is
-// checked when they are written.
+// In the specification, the value of an entry is the hash of the log up to that entry. A follower's entries are
+// therefore equal to the leader's entries only if the two logs match.
 type Refinement struct {
 	refinement.Checker
 	cluster *cluster.Cluster
 	steps   uint64
 }
 
-// With Options.Lemmas, each lemma is evaluated for auditSamples values after one step of auditEvery.
+// With Options.Lemmas, every lemma is evaluated for auditSamples sample values once in every auditEvery steps.
 const auditEvery, auditSamples = 500, 100
 
 // canAudit is false in WebAssembly, so that the linker leaves the lemmas out of the playground's download.
@@ -52,16 +51,16 @@ func (r *Refinement) bootstrapped(c *raft.Configuration) {
 	r.Init(r.Configuration(c), r.cluster.Options.Lemmas)
 }
 
-// Started explains a start: what is durable is all there is.
+// Started tells the specification that a server has restarted with only its durable state.
 func (r *Refinement) Started(s *cluster.Server) {
 	r.Restarted(numbered(s), s.LastState.Commit)
 	r.Settled(s)
 }
 
-// crashed explains the end of a server's process.
+// crashed tells the specification that a server's process has ended.
 func (r *Refinement) crashed(s *cluster.Server) { r.State.Crash(SpecServer(s)) }
 
-// Persisted explains that another write is durable.
+// Persisted checks a server's new durable state against the specification.
 func (r *Refinement) Persisted(s *cluster.Server) {
 	log := &s.Disk.DurableLog
 	durable := refinement.Durable{Term: log.Hard.Term, Vote: log.Hard.Vote, Last: log.Last}
@@ -71,15 +70,15 @@ func (r *Refinement) Persisted(s *cluster.Server) {
 	r.Checker.Persisted(numbered(s), durable)
 }
 
-// Wrote explains an entry on its way to a server's disk.
+// Wrote checks that the specification allows a server to write an entry.
 func (r *Refinement) Wrote(s *cluster.Server, e *raft.Entry, value uint64) {
 	r.Checker.Wrote(numbered(s), e, value)
 }
 
-// Sent explains a message that leaves a server.
+// Sent checks that the specification allows a server to send a message.
 func (r *Refinement) Sent(s *cluster.Server, m *raft.Message) { r.Checker.Sent(numbered(s), m) }
 
-// Settled compares a server with the specification, when what it did is done.
+// Settled compares a server's state with its state in the specification, after a step's effects have been carried out.
 func (r *Refinement) Settled(s *cluster.Server) {
 	seen := &s.LastState
 	r.Checker.Settled(numbered(s), &refinement.View{
@@ -87,21 +86,23 @@ func (r *Refinement) Settled(s *cluster.Server) {
 	})
 }
 
-// serves explains the reads that a server would serve now.
+// serves checks that the specification allows every waiting read that a server could serve now.
 func (r *Refinement) serves(s *cluster.Server) {
 	r.Serves(numbered(s), func(point raft.ReadPoint) (raft.Index, raft.ReadOutcome) {
 		return s.Machine.Index, s.Driver.Resolve(&point)
 	})
 }
 
-// Stepped explains what a step has changed.
+// Stepped performs the actions of the specification that correspond to a step, and fails the run if they are not
+// allowed.
 func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	r.Checker.Stepped(numbered(s), s.Driver.Node(), in, out)
 	r.serves(s)
 	if !canAudit {
 		return
 	}
-	samples := 0 // preconditions have been evaluated already
+	// With no samples, Audit only reports a violation that was found while the actions were performed.
+	samples := 0
 	r.steps++
 	if r.steps%auditEvery == 0 {
 		samples = auditSamples

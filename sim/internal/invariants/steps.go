@@ -8,8 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// A stepView is what invariants and rare events see of a step: what was known of the node before
-// it, and what it did.
+// A stepView is one step of a node, as the invariants and the detectors of rare events see it: the node's state before
+// and after the step, the input and the effects.
 type stepView struct {
 	*Checker
 	server *cluster.Server
@@ -19,21 +19,22 @@ type stepView struct {
 	out    *raft.Effects
 }
 
-// setView makes a step the current one. s.LastState still holds the state before it.
+// setView makes c.view describe a step. s.LastState still holds the node's state from before the step.
 func (c *Checker) setView(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	c.view = stepView{Checker: c, server: s, node: s.Driver.Node(), before: &s.LastState, in: in, out: out}
 }
 
-// An invariant is a rule with a check of each step, which returns how the step breaks the rule, or an empty string.
+// An invariant is checked after each step. Its function broken describes how the step violates the invariant, or
+// returns an empty string.
 //
-// To add one, call [addStepInvariant] in a function init, as below. Checks that need the history of a run are methods
-// of [Checker], in the file of their subject.
+// To add an invariant, call [addStepInvariant] in an init function, as below. Checks that need the history of a run are
+// methods of [Checker], in the file for their subject.
 type invariant struct {
 	rules.Rule
 	broken func(*stepView) string
 }
 
-// stepInvariants are checked in this order. The first that is broken counts.
+// stepInvariants are checked in this order, and the run reports the first violation.
 var stepInvariants []invariant
 
 // addStepInvariant registers an invariant that is checked after each step of a node.
@@ -43,7 +44,7 @@ func addStepInvariant(i invariant) {
 	stepInvariants = append(stepInvariants, i)
 }
 
-// checkStep checks the invariants of steps.
+// checkStep checks all stepInvariants for the current step.
 func (c *Checker) checkStep() {
 	for i := range stepInvariants {
 		if what := stepInvariants[i].broken(&c.view); what != "" {
@@ -57,7 +58,7 @@ func init() {
 		Rule: rules.Rule{
 			Name:  "diverged",
 			Class: rules.Invariant,
-			Why:   "A node got what no correct peer can have sent. It stops, because to go on could lose data.",
+			Why:   "A node received a message that no correct peer could have sent. It stops, because continuing could lose data.",
 		},
 		broken: func(v *stepView) string {
 			if v.out.Refusal.Code != raft.Diverged {
@@ -70,7 +71,7 @@ func init() {
 	addStepInvariant(invariant{
 		Rule: rules.Rule{
 			Name: "term-monotonic", Class: rules.Invariant, At: []rules.Trigger{rules.AtHardState},
-			Why: "A term that goes back lets a server vote again in a term in which it has voted, and follow leaders that were deposed (§3.3).",
+			Why: "A term never decreases, or a server could vote twice in one term and follow a deposed leader (§3.3).",
 		},
 		broken: func(v *stepView) string {
 			if v.node.Term() >= v.before.Term {

@@ -19,45 +19,45 @@ const scanEvery = 100
 // replayEvery is the number of scans between rebuilds of a state machine.
 const replayEvery = 8
 
-// A StoreScan checks on its own: it reads what the stores hold, entry by entry, and
-// works out from that alone whether Raft's guarantees hold. It uses neither the
-// chain hashes nor the checker, so that a mistake in those is seen. It is slow, and
-// runs after one event of a hundred, chosen without a decision of the run.
+// A StoreScan is a second, independent check of Raft's guarantees. It reads every entry of every store, and uses
+// neither the reference logs' hashes nor the [Checker], so it still finds a violation that a bug in the Checker would
+// hide. A scan is slow, so it runs after only one event in a hundred.
 type StoreScan struct {
 	cluster *cluster.Cluster
-	Count   uint64 // of scans made
+	Count   uint64 // the number of scans so far
 	Logs    []scannedLog
 	batch   [raft.MaxBatch]raft.Entry
 
+	// replayed is the state machine that Replay rebuilds. state and other are buffers for comparing two snapshots.
 	replayed machine.Machine
 	state    []byte
 	other    []byte
 }
 
-// A scannedLog is what one store holds.
+// A scannedLog is a copy of the contents of one store.
 type scannedLog struct {
 	server  *cluster.Server
 	stored  raft.Stored
-	entries []scannedEntry // after stored.Base
-	bytes   []byte         // copies of all bodies
+	entries []scannedEntry // the entries after stored.Base
+	bytes   []byte         // the data of all entries, concatenated
 	changes []raft.Configuration
-	size    uint64 // of all bodies, lost ones too
+	size    uint64 // the total size of the entries' data in bytes, including damaged entries
 }
 
-// A scannedEntry is one entry. A body that is lost is in no scan.
+// A scannedEntry is one entry of a scannedLog.
 type scannedEntry struct {
 	term          raft.Term
 	kind          raft.EntryKind
-	lost          bool   // its body
-	from, to      uint32 // its body within bytes
-	configuration uint32 // among the log's, plus one
+	lost          bool   // the data is damaged or was not read, so it is not compared
+	from, to      uint32 // the entry's data is scannedLog.bytes[from:to]
+	configuration uint32 // a position in scannedLog.changes plus one, or 0 for no configuration
 }
 
-// Due reports whether an event is followed by a scan.
+// Due reports whether a scan follows the event with the given number. It hashes the number instead of drawing a
+// decision, so that scans do not change the run.
 func (s *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
 
-// Run reads all stores and checks what they hold, each by itself, against each
-// other, and against the nodes.
+// Run reads all stores. It checks each store by itself, against the other stores, and against its node.
 func (s *StoreScan) Run(c *cluster.Cluster) {
 	s.cluster = c
 	s.Count++
@@ -84,7 +84,7 @@ func (s *StoreScan) Run(c *cluster.Cluster) {
 	}
 }
 
-// read fills the log in from a server's store.
+// read copies the contents of a server's store into l.
 func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 	l.server = s
 	s.Disk.Stored(&l.stored)
@@ -100,7 +100,8 @@ func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 		for i := range c.batch[:count] {
 			l.add(&c.batch[i])
 		}
-		if count == 0 { // its body is lost, or not to be looked at
+		// The entry is damaged, or reading its data would change the run.
+		if count == 0 {
 			l.addLost(index)
 			count = 1
 		}
@@ -108,7 +109,7 @@ func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 	}
 }
 
-// addLost notes an entry without its body.
+// addLost adds an entry of which only the header is available.
 func (l *scannedLog) addLost(index raft.Index) {
 	term, kind, size, _ := l.server.Disk.Header(index)
 	entry := scannedEntry{term: term, kind: kind, lost: true}
@@ -121,7 +122,7 @@ func (l *scannedLog) addLost(index raft.Index) {
 	l.size += uint64(size)
 }
 
-// corrupt reports whether bytes differ from a snapshot's digest.
+// corrupt reports whether bytes do not match the snapshot's digest.
 func corrupt(s *raft.Snapshot, bytes []byte) bool {
 	digest := fnv.New64a()
 	digest.Write(bytes)
@@ -141,7 +142,7 @@ func (l *scannedLog) add(e *raft.Entry) {
 	l.entries = append(l.entries, entry)
 }
 
-// entry is the entry at an index, nil where the log has none.
+// entry returns the entry at an index, or nil if the log has no such entry.
 func (l *scannedLog) entry(index raft.Index) *scannedEntry {
 	if index <= l.stored.Base || index > l.stored.Last {
 		return nil
@@ -149,7 +150,7 @@ func (l *scannedLog) entry(index raft.Index) *scannedEntry {
 	return &l.entries[index-l.stored.Base-1]
 }
 
-// term is the term at an index from base on.
+// term returns the term at an index, and false if the index is outside stored.Base to stored.Last.
 func (l *scannedLog) term(index raft.Index) (raft.Term, bool) {
 	if index == l.stored.Base {
 		return l.stored.BaseTerm, true
@@ -160,16 +161,16 @@ func (l *scannedLog) term(index raft.Index) (raft.Term, bool) {
 	return 0, false
 }
 
-// checkStore checks what a store says about itself: terms never fall along the log and
-// none is above the server's (§3.5), a snapshot stands for what was removed, and
-// there is no more in it than fits.
+// checkStore checks that a store is consistent in itself. Terms never decrease along the log and never exceed the
+// server's current term (§3.5), the snapshot covers all compacted entries, and the used and the free space together do
+// not exceed the capacity.
 func (s *StoreScan) checkStore(l *scannedLog) {
 	c := s.cluster
 	o := &s.cluster.Options
 	before := l.stored.BaseTerm
 	for i := range l.entries {
 		if term := l.entries[i].term; term < before || term > l.stored.HardState.Term {
-			c.Fail("scan-terms", "server %d, in term %d, holds entry %d of term %d after one of term %d",
+			c.Fail("scan-terms", "server %d, in term %d, holds entry %d of term %d after an entry of term %d",
 				l.server.ID, l.stored.HardState.Term, l.stored.Base+1+raft.Index(i), term, before)
 		}
 		before = l.entries[i].term
@@ -184,13 +185,14 @@ func (s *StoreScan) checkStore(l *scannedLog) {
 	room := l.server.Disk.Room()
 	if uint64(len(l.entries))+uint64(room.Entries) > uint64(o.StoreEntries) || l.size+uint64(room.Bytes) > uint64(o.StoreBytes) {
 		c.Fail("scan-room",
-			"the store of server %d says that %d entries with %d bytes fit beside the %d with %d that it holds, but only %d with %d do in all",
+			"the store of server %d reports room for %d entries and %d bytes and holds %d entries and %d bytes, "+
+				"but its capacity is %d entries and %d bytes",
 			l.server.ID, room.Entries, room.Bytes, len(l.entries), l.size, o.StoreEntries, o.StoreBytes)
 	}
 }
 
-// checkNode compares what a node believes with what its store holds: the hard state, the
-// ends of the log, and the configuration, which is the last one in the log (§4.1).
+// checkNode compares a node's state in memory with its store: the term and vote, the last index, the commit index, and
+// the configuration, which must be the latest configuration in the log (§4.1).
 func (s *StoreScan) checkNode(l *scannedLog) {
 	c := s.cluster
 	n := l.server.Driver.Node()
@@ -205,7 +207,7 @@ func (s *StoreScan) checkNode(l *scannedLog) {
 	if n.Commit() > n.Last() || n.Durable() > n.Last() || n.Commit() < l.stored.Snapshot.Index ||
 		l.server.Machine.Index > n.Commit() {
 		c.Fail("scan-node",
-			"server %d has its log up to %d, up to %d durable, takes %d to be committed and has applied %d, with a snapshot at %d",
+			"server %d has inconsistent indexes: last %d, durable %d, commit %d, applied %d, snapshot %d",
 			l.server.ID, n.Last(), n.Durable(), n.Commit(), l.server.Machine.Index, l.stored.Snapshot.Index)
 	}
 	found, at := l.configuration(l.stored.Last)
@@ -215,7 +217,7 @@ func (s *StoreScan) checkNode(l *scannedLog) {
 	}
 }
 
-// configuration is the last one at or below an index, and where it stands.
+// configuration returns the latest configuration at or before an index, and the index of that configuration.
 func (l *scannedLog) configuration(through raft.Index) (*raft.Configuration, raft.Index) {
 	for index := through; index > max(l.stored.Base, l.stored.Snapshot.Index); index-- {
 		if e := l.entry(index); e.configuration != 0 {
@@ -225,8 +227,8 @@ func (l *scannedLog) configuration(through raft.Index) (*raft.Configuration, raf
 	return &l.stored.Snapshot.Configuration, l.stored.Snapshot.ConfigurationIndex
 }
 
-// snapshotConfiguration returns the newest configuration up to an index in any store's snapshot;
-// a bootstrapped store has one at index 0. It returns nil if all snapshots have later ones.
+// snapshotConfiguration searches the snapshots of all stores for the latest configuration at or before an index. A
+// bootstrapped store has a configuration at index 0. The result is nil if all snapshots have later configurations.
 func snapshotConfiguration(logs []scannedLog, through raft.Index) (*raft.Configuration, raft.Index) {
 	var found *raft.Snapshot
 	for i := range logs {
@@ -258,13 +260,13 @@ func (s *StoreScan) checkLogMatching(a, b *scannedLog) {
 	y := b.entries[low-b.stored.Base : index-b.stored.Base]
 	if differing := firstDifference(a, b, x, y); inA != inB || differing < len(x) {
 		s.cluster.Fail("scan-log-matching",
-			"servers %d and %d have the same entry %d of term %d, but not the same entry %d before it, or one with another body",
+			"servers %d and %d both have entry %d of term %d, but their logs differ at or before entry %d",
 			a.server.ID, b.server.ID, index, a.entry(index).term, low+1+raft.Index(differing))
 	}
 }
 
-// firstDifference returns the position at which x and y first differ, ignoring lost bodies, or
-// their length.
+// firstDifference returns the first position at which the entries x of log a differ from the entries y of log b, or
+// len(x) if they are equal. The data of damaged entries is not compared.
 func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 	lost := false
 	for i := range x {
@@ -304,7 +306,8 @@ func (s *StoreScan) checkCommitted(logs []scannedLog) {
 	}
 	commit := ahead.server.Driver.Node().Commit()
 	configuration, at := ahead.configuration(commit)
-	if configuration.Voters == 0 { // a joiner, of a log that says nothing about members
+	// The server is joining, and its log has no configuration up to the commit index.
+	if configuration.Voters == 0 {
 		configuration, at = snapshotConfiguration(logs, commit)
 		if configuration == nil {
 			return
@@ -314,24 +317,24 @@ func (s *StoreScan) checkCommitted(logs []scannedLog) {
 		l := &logs[i]
 		if n := l.server.Driver.Node(); l.server.Up && n.Role() == raft.Leader && n.Term() == highest && !l.has(ahead, commit) {
 			s.cluster.Fail("scan-leader-completeness",
-				"server %d leads in term %d without entry %d, which server %d takes to be committed",
+				"server %d leads in term %d without entry %d, which server %d considers committed",
 				l.server.ID, highest, commit, ahead.server.ID)
 		}
 	}
-	// A joint configuration that is committed may have been left: by a leader whose
-	// entry about that is gone again from every log, too. Then what follows the joint
-	// configuration needs the new half only.
+	// Once a joint configuration is committed, a leader may leave it and commit later entries with the new voters
+	// alone. The entry that left the joint configuration may since have been removed from every log, so the scan can't
+	// rule this out. It therefore requires the outgoing voters to hold only the joint configuration's own entry.
 	if !membership.Majority(holders(logs, ahead, commit, configuration), configuration.Voters) ||
 		(configuration.Outgoing != 0 && at >= ahead.stored.Base &&
 			!membership.Majority(holders(logs, ahead, at, configuration), configuration.Outgoing)) {
 		s.cluster.Fail("scan-committed-quorum",
-			"server %d takes entry %d to be committed, but those who hold it are no quorum of %s",
+			"server %d considers entry %d committed, but the servers that hold it are not a quorum of %s",
 			ahead.server.ID, commit, membership.Describe(configuration))
 	}
 }
 
-// holders are the slots of a configuration whose stores hold the entry that another has
-// at an index, and those of which that is unknown.
+// holders returns the slots of the members whose stores hold the entry that the log ahead has at index. Members whose
+// disks were wiped count as holders, because their earlier logs are unknown.
 func holders(logs []scannedLog, ahead *scannedLog, index raft.Index, c *raft.Configuration) raft.MemberSet {
 	set := raft.MemberSet(0)
 	for i := range logs {
@@ -343,7 +346,7 @@ func holders(logs []scannedLog, ahead *scannedLog, index raft.Index, c *raft.Con
 	return set
 }
 
-// has reports whether a store holds the entry that another has at an index.
+// has reports whether l holds the entry that other has at an index. A compacted entry counts as held.
 func (l *scannedLog) has(other *scannedLog, index raft.Index) bool {
 	if index <= l.stored.Base {
 		return true
@@ -363,9 +366,9 @@ func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 	return 0
 }
 
-// Replay builds the state machine of a server anew, from its snapshot and the log
-// after it, and compares it with the one that was brought about step by step (State
-// Machine Safety, §3.6.3); and with what others saved at the same index.
+// Replay rebuilds a server's state machine from its snapshot and log, and compares the result with the running state
+// machine (State Machine Safety, §3.6.3). It also compares the snapshot with other servers' snapshots at the same
+// index.
 func (s *StoreScan) Replay(l *scannedLog) {
 	server := l.server
 	c := s.cluster
@@ -378,13 +381,13 @@ func (s *StoreScan) Replay(l *scannedLog) {
 	if snapshot := &l.stored.Snapshot; snapshot.Index > 0 {
 		s.state = append(s.state[:0], server.Disk.Chunk(0, uint32(snapshot.Size))...)
 		if uint64(len(s.state)) != snapshot.Size {
-			return // part of it is lost
+			return // Part of the snapshot is unreadable.
 		}
 		if server.Disk.MayCorruptSnapshots() && corrupt(snapshot, s.state) {
 			return
 		}
 		if damage := s.replayed.Load(s.state); damage != statemachine.Intact || s.replayed.Index != snapshot.Index {
-			c.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v",
+			c.Fail("scan-snapshot", "server %d holds a snapshot at %d that loads as index %d, with the result: %v",
 				server.ID, snapshot.Index, s.replayed.Index, damage)
 			return
 		}
@@ -400,14 +403,14 @@ func (s *StoreScan) Replay(l *scannedLog) {
 	s.state = s.replayed.Save(s.state[:0], 0)
 	s.other = server.Machine.Save(s.other[:0], 0)
 	if !bytes.Equal(s.state, s.other) {
-		c.Fail("scan-state-machine", "server %d has another state at %d than its snapshot at %d and its log make",
+		c.Fail("scan-state-machine", "server %d has a state at index %d that does not follow from its snapshot at %d and its log",
 			server.ID, server.Machine.Index, l.stored.Snapshot.Index)
 	}
 	s.compareSnapshots(l)
 }
 
-// compareSnapshots checks that snapshots of one index are equal, byte for byte on stores that
-// can't corrupt them.
+// compareSnapshots checks that snapshots at the same index have equal metadata. It also compares their bytes, unless
+// faults may corrupt the snapshots of this kind of store.
 func (s *StoreScan) compareSnapshots(l *scannedLog) {
 	mine := &l.stored.Snapshot
 	if mine.Index == 0 {

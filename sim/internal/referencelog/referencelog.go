@@ -1,4 +1,5 @@
-// Package referencelog keeps what a store must hold, computed from what was written to it.
+// Package referencelog models what a store must contain, based on the writes that it was given. The invariants use this
+// model, so that they need not trust or read the store itself.
 package referencelog
 
 import (
@@ -7,15 +8,15 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// An Entry is one entry's term and the hash of the chain of entries that ends with it, which
-// stands for the log up to it.
+// An Entry holds a log entry's term, and a hash of the whole log up to and including the entry. Two logs can therefore
+// be compared up to an index by comparing a single hash.
 type Entry struct {
 	Term raft.Term
 	Hash uint64
 }
 
-// A Log is what a store should hold, computed from what was written to it. Entries has each
-// entry at its index. Those below Base are compacted, and mean nothing.
+// A Log is the expected content of a store. Entries is indexed by log index. The elements below Base are compacted, and
+// those above Last were removed, so neither may be used.
 type Log struct {
 	Hard     raft.HardState
 	Snapshot raft.Index
@@ -24,7 +25,7 @@ type Log struct {
 	Entries  []Entry
 }
 
-// Reset makes the log an empty one.
+// Reset empties the log.
 func (l *Log) Reset() {
 	l.Hard = raft.HardState{}
 	l.Snapshot = 0
@@ -33,7 +34,7 @@ func (l *Log) Reset() {
 	l.Entries = append(l.Entries[:0], Entry{})
 }
 
-// At is the entry at an index from Base to Last.
+// At returns the entry at an index, which must be from Base to Last.
 func (l *Log) At(index raft.Index) Entry { return l.Entries[index] }
 
 // Holds reports whether there is an entry at an index.
@@ -47,7 +48,7 @@ func (l *Log) Put(e Entry) {
 
 func (l *Log) set(index raft.Index, e Entry) {
 	if index > TableMax {
-		panic("an index that makes no sense")
+		panic("the index is implausibly large")
 	}
 	for raft.Index(len(l.Entries)) <= index {
 		l.Entries = append(l.Entries, Entry{})
@@ -55,7 +56,7 @@ func (l *Log) set(index raft.Index, e Entry) {
 	l.Entries[index] = e
 }
 
-// install replaces the log by a snapshot that ends at an index.
+// install replaces the log with a snapshot whose last entry is e at index.
 func (l *Log) install(index raft.Index, e Entry) {
 	l.Base = index
 	l.Last = index
@@ -77,12 +78,12 @@ type Write struct {
 	Kind     raft.WriteKind
 	Hard     raft.HardState
 	Index    raft.Index
-	Snapshot raft.Index // its index, if the write stores a snapshot
-	Count    int        // of entries, which are kept apart
-	Entry    Entry      // at the snapshot's index, if the write installs one
+	Snapshot raft.Index // the snapshot's index, if the write stores a snapshot
+	Count    int        // the number of appended entries, which the disk queues separately
+	Entry    Entry      // the snapshot's last entry, if the write installs a snapshot
 }
 
-// Apply carries the write out on a log. The entries are those that it appends.
+// Apply performs the write on a log. entries holds the entries that the write appends, if any.
 func (w *Write) Apply(l *Log, entries []Entry) {
 	switch w.Kind {
 	case raft.WriteHardState:
@@ -104,7 +105,7 @@ func (w *Write) Apply(l *Log, entries []Entry) {
 	}
 }
 
-// HashEntry is the hash of the chain that an entry extends.
+// HashEntry returns the hash of a log that ends with e, given the hash of the log before e.
 func HashEntry(before uint64, e *raft.Entry) uint64 {
 	hash := runhash.Mix(before, uint64(e.Term)<<8|uint64(e.Kind))
 	if e.Kind == raft.ConfigurationChange && e.Configuration != nil {
@@ -115,6 +116,7 @@ func HashEntry(before uint64, e *raft.Entry) uint64 {
 
 func hashConfiguration(hash uint64, c *raft.Configuration) uint64 {
 	hash = runhash.Mix(hash, uint64(c.Voters)|uint64(c.Outgoing)<<16|uint64(c.Learners)<<32)
+	// Each iteration visits the lowest slot in rest, and rest &= rest - 1 then removes that slot.
 	for rest := c.Voters | c.Outgoing | c.Learners; rest != 0; rest &= rest - 1 {
 		member := c.Members[membership.FirstSlot(rest)]
 		hash = runhash.Mix(hash, uint64(member.ID)<<32|uint64(member.Incarnation))
@@ -122,5 +124,6 @@ func hashConfiguration(hash uint64, c *raft.Configuration) uint64 {
 	return hash
 }
 
-// TableMax is more than any index, term or place in a log of a run that makes sense.
+// TableMax is an upper bound on the indexes and terms of a correct run. It keeps a bug from growing a table until
+// memory runs out.
 const TableMax = 1 << 24

@@ -11,7 +11,7 @@ func (f *Failure) Same(other *Failure) bool {
 	return f.Rule == other.Rule && f.At == other.At
 }
 
-// Verdict names the rule that a failure breaks.
+// Verdict describes a failure by the name of its invariant, for use in a sentence. f may be nil.
 func (f *Failure) Verdict() string {
 	if f == nil {
 		return "no failure"
@@ -19,14 +19,15 @@ func (f *Failure) Verdict() string {
 	return "the failure of " + f.Rule
 }
 
-// A Failure is a rule that a run has shown to be broken.
+// A Failure describes the invariant that a run has violated.
 type Failure struct {
-	Rule string // its short name
+	Rule string // the name of the invariant
 	What string // what happened, in a sentence
-	At   uint64 // when, in nanoseconds of true time since the start
+	At   uint64 // the virtual time of the violation, in nanoseconds since the start
 }
 
-// Kind identifies a kind of failure: the rule, or the text of an assertion.
+// Kind returns a key under which equal bugs can be grouped: the name of the invariant or, for a failed assertion, the
+// assertion's text without its location.
 func (f *Failure) Kind() string {
 	if f.Rule != "assertion" {
 		return f.Rule

@@ -1,16 +1,15 @@
 package rules
 
-// A Trigger is a kind of moment at which rules are checked. Each is counted once, and a rule is
-// evaluated at one or several of them: counting every rule by itself would take
-// longer than some of them do.
+// A Trigger is a kind of moment at which invariants are checked. A run counts triggers instead of counting each
+// invariant's checks, because the counting would take longer than some of the checks.
 type Trigger uint8
 
-// The triggers.
+// These are the triggers. The last constant, Triggers, is their number.
 const (
 	AtStep     Trigger = iota
-	AtProposal         // that a leader takes
+	AtProposal         // a leader accepts a proposal
 	AtLeaderStep
-	AtReply // that tells a leader how far a follower's log goes
+	AtReply // a leader receives a follower's reply about its log
 	AtLeaderCommit
 	AtCommit
 	AtHardState
@@ -49,14 +48,14 @@ const (
 	Triggers
 )
 
-// Evaluations counts triggers.
+// Evaluations counts how often each trigger has occurred.
 type Evaluations [Triggers]uint64
 
-// Of is how often a rule was evaluated.
+// Of returns how often the named invariant was checked, which is the sum over its triggers.
 func (e *Evaluations) Of(rule string) uint64 {
 	count := uint64(0)
-	for _, o := range byName[rule].At {
-		count += e[o]
+	for _, trigger := range byName[rule].At {
+		count += e[trigger]
 	}
 	return count
 }

@@ -1,16 +1,16 @@
-// Package runhash has the hash that stands for all that happens in a run. Its values are in
-// recordings and reports, so it never changes.
+// Package runhash implements the hash that summarizes everything that happens in a run. Recordings and reports contain
+// its values, so the algorithm must never change.
 package runhash
 
 import "math/bits"
 
-// Mix folds a value into a hash.
+// Mix returns the hash that results from adding a value to hash.
 func Mix(hash, value uint64) uint64 {
 	high, low := bits.Mul64(hash^0xa0761d6478bd642f, value^0xe7037ed1a0b428db)
 	return high ^ low ^ hash
 }
 
-// MixBytes folds bytes and their number into a hash, eight at a time.
+// MixBytes adds the length of data to a hash, and then the data itself, eight bytes at a time.
 func MixBytes(hash uint64, data []byte) uint64 {
 	hash = Mix(hash, uint64(len(data)))
 	for len(data) >= 8 {

@@ -18,39 +18,39 @@ import (
 type RunState struct {
 	Options   options.Options
 	Decisions decisions.Source
-	Now       uint64 // true time since the start, in nanoseconds
+	Now       uint64 // the virtual time since the start, in nanoseconds; the servers' clocks may deviate from it
 	Queue     events.Queue
-	Healed    bool // the faults are over
-	Degraded  bool // after that, servers have become slow for good
+	Healed    bool // the fault phase has ended
+	Degraded  bool // the degradation phase has begun, in which some servers are permanently slow
 
 	Events    uint64
-	Hash      uint64 // of everything that happened
+	Hash      uint64 // a hash of everything that has happened
 	Coverage  coverage.Counts
 	Rare      [coverage.RareEventsMax]uint64
 	Evaluated rules.Evaluations
-	Failure   *rules.Failure // the first rule that was broken, or nil
-	Emit      func(*trace.Event)
+	Failure   *rules.Failure     // the first violation, or nil
+	Emit      func(*trace.Event) // receives trace events; nil if the run is not traced
 
-	Acting  *Process                  // the last one that was about to make a step
-	Scratch [raft.MaxBatch]raft.Entry // for reading entries
+	Acting  *Process                  // the server that most recently started or began a step; a panic is blamed on it
+	Scratch [raft.MaxBatch]raft.Entry // a buffer for reading entries
 }
 
-// A Process is what all parts of a run know of a server.
+// A Process is the part of a server's state that is shared with packages that can't import package cluster.
 type Process struct {
 	ID         raft.ID
 	Slot       uint8
 	Up         bool
-	Boot       uint32   // counts its starts and crashes
-	CrashAfter int64    // how many effects until it crashes; negative: no crash
-	Wrote      uint64   // the event in which it wrote last
-	Slowness   Slowness // counts only while the run is Degraded
+	Boot       uint32   // increases at every start and crash, so that events for an earlier process are ignored
+	CrashAfter int64    // the number of writes and messages before an injected crash; negative for no crash
+	Wrote      uint64   // the number of the event in which the server last wrote to its store
+	Slowness   Slowness // applies only while the run is Degraded
 }
 
-// Slowness is what a degraded server adds to each sync, to each message from or to it and to each of its bytes, and to
-// the time from commit to apply. All are in nanoseconds.
+// Slowness holds the extra delays of a degraded server, in nanoseconds: for each sync, for each message that it sends
+// or receives, for each byte of such a message, and between committing and applying an entry.
 type Slowness struct{ Sync, Message, Byte, Apply uint64 }
 
-// SlownessOf returns how slow a server is.
+// SlownessOf returns a server's extra delays, which are zero outside the degradation phase.
 func (r *RunState) SlownessOf(p *Process) Slowness {
 	if !r.Degraded {
 		return Slowness{}
@@ -58,8 +58,8 @@ func (r *RunState) SlownessOf(p *Process) Slowness {
 	return p.Slowness
 }
 
-// CrashPoint counts one write or message. A crash that falls right before it ends the server's
-// step there: the panic is caught where the event began.
+// CrashPoint is called before each write and each message, and counts CrashAfter down. When the injected crash is due,
+// CrashPoint panics with p to abort the step. The event loop recovers from the panic and crashes the server.
 func (p *Process) CrashPoint() {
 	if p.CrashAfter < 0 {
 		return
@@ -91,8 +91,8 @@ func (r *RunState) Start(o *options.Options, source decisions.Source) {
 	r.Failure = nil
 }
 
-// Fail records that a rule is broken. The first failure counts: others follow
-// from it. Where only outcomes count, an invariant may be broken.
+// Fail records a violation of the named invariant. Only the first violation is kept, because later violations are
+// usually its consequences. With Options.BlackBoxOnly, violations that users can't see are ignored.
 func (r *RunState) Fail(rule, format string, arguments ...any) {
 	if r.Failure != nil || (r.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant) {
 		return
@@ -107,14 +107,14 @@ func (r *RunState) Fail(rule, format string, arguments ...any) {
 	}
 }
 
-// AddToHash adds an event to the run's hash.
+// AddToHash mixes two values into the run's hash. Callers pack several fields into each value for speed. Recordings
+// contain the hash, so the packing must not change.
 func (r *RunState) AddToHash(a, b uint64) { r.Hash = runhash.Mix(runhash.Mix(r.Hash, a), b) }
 
 // CountRare counts a rare event.
 func (r *RunState) CountRare(event coverage.RareEvent) { r.Rare[event]++ }
 
-// Event returns a trace event for Emit. Callers check first that Emit is set, because tracing is
-// expensive.
+// Event returns a trace event for Emit. Callers first check that Emit is set, because tracing is expensive.
 func (r *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
 	shown := trace.Event{At: r.Now, Step: r.Events, Kind: kind}
 	if p != nil {
@@ -133,7 +133,7 @@ func (r *RunState) Tracef(p *Process, format string, arguments ...any) {
 	r.Emit(&shown)
 }
 
-// FaultLength is how long a fault lasts.
+// FaultLength draws the duration of a fault, in nanoseconds.
 func (r *RunState) FaultLength() uint64 {
 	return r.Decisions.Between(r.Options.FaultLength/4, 2*r.Options.FaultLength)
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// TraceWrite emits a write.
+// TraceWrite emits a trace event for a write that a server has submitted.
 func (r *RunState) TraceWrite(p *Process, wr *raft.Write) {
 	shown := r.Event(trace.Write, p)
 	write := trace.WriteOf(wr)
@@ -13,7 +13,7 @@ func (r *RunState) TraceWrite(p *Process, wr *raft.Write) {
 	r.Emit(&shown)
 }
 
-// TraceDurable emits that a write is durable.
+// TraceDurable emits a trace event for a write that has become durable.
 func (r *RunState) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
 	shown := r.Event(trace.Durable, p)
 	write := trace.WriteOf(&raft.Write{Number: number, Kind: kind})

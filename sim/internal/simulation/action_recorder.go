@@ -9,31 +9,33 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Names of what the simulator does between events.
+// These actions stand for steps of the simulator that are not events. Recordings contain their names.
 const (
 	BootstrapAction = "found" // always the first action
-	EndFaultsAction = "calm"  // the faults are over
-	// Only of lists that were shrunk, as their last actions:
-	HealAction  = "heal"  // all faults end, things happen by themselves, and the cluster must recover
+	EndFaultsAction = "calm"  // the fault phase ends
+	// The next two actions occur only at the end of a shrunk list.
+	HealAction  = "heal"  // the faults end, events are scheduled normally again, and the cluster must recover
 	CheckAction = "judge" // the clients' histories are checked
 )
 
-// A Recorder notes what happens in a run, as actions. It needs decisions that are recorded.
+// A Recorder records a run as a list of actions, which the shrinker can then shorten. The run's decision source must
+// have Record set.
 type Recorder struct {
 	Actions []trace.Action
-	// Heal holds the choices drawn between the start of healing, at position healing, and the
-	// next event.
-	healing int // 0: it has not begun, or has passed
-	Heal    []uint64
+	// healing is the number of choices that had been drawn when healing began. It is 0 before healing, and again after
+	// the next event.
+	healing int
+	// Heal holds the choices that were drawn between the start of healing and the next event.
+	Heal []uint64
 }
 
-// add appends an action with the choices drawn from position since on.
+// add appends an action, together with the choices that were drawn from position since on.
 func (r *Recorder) add(sim *Simulation, a *trace.Action, since int) {
 	a.Choices = slices.Clone(sim.Decisions.Choices[since:])
 	r.Actions = append(r.Actions, *a)
 }
 
-// bootstrapped is called when the first servers run.
+// bootstrapped records the first action, after the initial servers have started.
 func (r *Recorder) bootstrapped(sim *Simulation) {
 	r.add(sim, &trace.Action{Kind: BootstrapAction, At: sim.Now}, 0)
 }
@@ -41,7 +43,8 @@ func (r *Recorder) bootstrapped(sim *Simulation) {
 // beginHealing is called when some or all faults are about to end.
 func (r *Recorder) beginHealing(sim *Simulation) { r.healing = len(sim.Decisions.Choices) }
 
-// beginEndOfFaults is called when the faults end. The caller calls the result once they have ended.
+// beginEndOfFaults is called just before the faults end. It returns a function that records the action, which the
+// caller must call after the faults have ended.
 func (r *Recorder) beginEndOfFaults(sim *Simulation) func() {
 	since := len(sim.Decisions.Choices)
 	return func() { r.add(sim, &trace.Action{Kind: EndFaultsAction, At: sim.Now}, since) }
@@ -58,8 +61,8 @@ func (r *Recorder) dispatch(sim *Simulation, e *events.Event) {
 	before := sim.Hash
 	inactive := sim.isForInactiveProcess(e)
 	sim.dispatch(e)
-	quiet := sim.Hash == before && len(sim.Decisions.Choices) == since
-	if inactive || (quiet && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer)) {
+	noEffect := sim.Hash == before && len(sim.Decisions.Choices) == since
+	if inactive || (noEffect && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer)) {
 		return
 	}
 	r.add(sim, &a, since)
@@ -75,7 +78,7 @@ func (s *Simulation) isForInactiveProcess(e *events.Event) bool {
 	return (e.Kind != events.Deliver && e.Boot != server.Boot) || (server.Up && server.PausedUntil > s.Now)
 }
 
-// actionOf is an event as an action, without its choices.
+// actionOf converts an event to an action, without the choices that the event will draw.
 func (s *Simulation) actionOf(e *events.Event) trace.Action {
 	a := trace.Action{Kind: events.Names[e.Kind], Server: e.Server + 1, At: s.Now, Value: e.Value}
 	switch e.Kind {
@@ -97,7 +100,7 @@ func (s *Simulation) actionOf(e *events.Event) trace.Action {
 	return a
 }
 
-// describeDelivery names the message that an action delivers.
+// describeDelivery stores in an action the fields by which a replay recognizes the delivered message.
 func describeDelivery(a *trace.Action, packet *network.Packet) {
 	m := &packet.Message
 	a.Value = packet.Number

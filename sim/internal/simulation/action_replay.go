@@ -13,31 +13,34 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// An actionReplay runs only the events in a list of actions, with the usual servers and checks.
-// An omitted action is a lost message, a late timer or a slow server, so a correct cluster must
-// survive any sublist.
+// An actionReplay runs only the events in a list of actions, with the usual servers and checks. Omitting an action
+// amounts to a lost message, a late timer or a slow server, so a correct cluster must stay safe under any sublist.
 type actionReplay struct {
 	simulation *Simulation
-	sent       [options.ServersMax][]events.Event // messages, by receiver
-	pending    []events.Event                     // what waits for something else than time
-	shift      uint64                             // by how much messages' numbers differ from those in the list, modulo 2⁶⁴
+	// sent holds the undelivered messages, by receiver.
+	sent [options.ServersMax][]events.Event
+	// pending holds the other events that an action can trigger only after they were scheduled, such as disk
+	// completions.
+	pending []events.Event
+	// shift is the last delivered message's number minus the number in its action, modulo 2⁶⁴.
+	shift uint64
 }
 
-// push receives an event instead of the queue.
+// push takes an event that would otherwise go into the event queue, and keeps it until an action asks for it.
 func (r *actionReplay) push(e events.Event) {
 	switch e.Kind {
 	case events.Deliver:
 		r.sent[e.Server] = append(r.sent[e.Server], e)
 	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.ReadAtDeposedLeader,
 		events.Operator, events.AbortTransfer, events.Fault:
-		// These happen whenever an action says so.
+		// These events need not be kept, because dispatch creates them from the action.
 	default:
 		r.pending = append(r.pending, e)
 	}
 }
 
-// Perform runs a list of actions and returns those that could be performed, up to
-// where a rule was broken. That is then the run's failure.
+// Perform runs a list of actions, skipping those that are not possible, and returns the actions that it performed. It
+// stops at the first violation, which becomes the run's failure.
 func (s *Simulation) Perform(o *options.Options, actions []trace.Action) []trace.Action {
 	s.replay = &actionReplay{simulation: s}
 	s.Queue.Divert = s.replay.push
@@ -106,7 +109,7 @@ func (s *Simulation) performAction(a *trace.Action) bool {
 	return s.replay.dispatch(a, &e, server)
 }
 
-// dispatch finds an action's event and dispatches it.
+// dispatch finds the event for an action and dispatches it. It returns false if the event can't happen now.
 func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	sim := r.simulation
 	switch e.Kind {
@@ -136,7 +139,7 @@ func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 	return true
 }
 
-// ready reports whether what an action has a server do can be done now.
+// ready reports whether server s can handle the action's event now, and fills in the event if so.
 func (r *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	switch e.Kind {
 	case events.Deliver:
@@ -159,7 +162,7 @@ func (s *Simulation) advanceToTimer(server *cluster.Server) bool {
 		return false
 	}
 	deadline := server.Driver.Deadline()
-	if deadline == 1<<64-1 {
+	if deadline == cluster.NoDeadline {
 		return false
 	}
 	s.Now = max(s.Now, server.Clock.TrueTime(deadline))
@@ -167,8 +170,8 @@ func (s *Simulation) advanceToTimer(server *cluster.Server) bool {
 	return true
 }
 
-// takeMessage removes the sent message that best matches an action, and updates the action to it.
-// Numbers shift when earlier actions are omitted.
+// takeMessage finds the undelivered message that best matches an action, removes it from r.sent, and updates the action
+// to describe it. The message's number alone is not enough, because the numbers shift when earlier actions are omitted.
 func (r *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	best := -1
 	least := ^uint64(0)
@@ -191,8 +194,9 @@ func (r *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.
 	return true
 }
 
-// mismatch is how badly a message fits an action: it should be of the same term, and
-// its number as far from the action's as was the one delivered before.
+// mismatch scores how badly a message matches an action; lower is better. The sender and the kind must be equal. Among
+// such messages, a message of the action's term is preferred, and then the message whose number is closest to the
+// action's number plus r.shift.
 func (r *actionReplay) mismatch(a *trace.Action, packet *network.Packet) uint64 {
 	m := &packet.Message
 	if uint8(m.From.ID) != a.From || trace.MessageOf(m, 0).Kind != a.Message {
@@ -206,7 +210,8 @@ func (r *actionReplay) mismatch(a *trace.Action, packet *network.Packet) uint64 
 	return cost
 }
 
-// takePending removes the pending event that equals e, or else the first of its kind.
+// takePending replaces e with a pending event of the same kind for the same process, preferably with the same value,
+// and removes that event from r.pending. It returns false if there is no such event.
 func (r *actionReplay) takePending(e *events.Event) bool {
 	found := -1
 	for i := range r.pending {
@@ -230,7 +235,8 @@ func (r *actionReplay) takePending(e *events.Event) bool {
 	return true
 }
 
-// end returns to normal scheduling. Messages that are overdue are lost.
+// end returns to normal scheduling by putting the kept events into the queue. Messages whose arrival time has passed
+// are lost.
 func (r *actionReplay) end() {
 	sim := r.simulation
 	sim.replay = nil

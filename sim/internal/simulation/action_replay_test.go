@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-func TestPerformingAllThatHappenedIsTheSameRun(t *testing.T) {
+func TestReplayingAllRecordedActionsReproducesTheRun(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= slow.Pick[uint64](4, 20); seed++ {
 		options := options.FromSeed(seed, 0)

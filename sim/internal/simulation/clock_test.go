@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// perturbClock changes a clock in some way and lets a little time pass.
+// perturbClock may change a clock's rate, make it jump or stop it, and then advances time a little.
 func perturbClock(c *clock.Clock, now *uint64, source *decisions.Source) {
 	switch source.Draw(4) {
 	case 0:
@@ -37,7 +37,7 @@ func TestAClockNeverGoesBack(t *testing.T) {
 	}
 }
 
-func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
+func TestTrueTimeIsTheEarliestTimeAtWhichAClockShowsAnInstant(t *testing.T) {
 	source := decisions.Random(2)
 	now := uint64(1)
 	c := clock.Clock{Time: &now, Decisions: &source}
@@ -51,7 +51,7 @@ func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
 	}
 }
 
-func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
+func TestClockDriftStaysWithinTheConfiguredBound(t *testing.T) {
 	skipShort(t)
 	var sim Simulation
 	for seed := uint64(1); seed <= 50; seed++ {
@@ -68,9 +68,9 @@ func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
 	}
 }
 
-// §6.4.1: a lease is worth what the clocks are. Were no lease ever broken by clocks
-// that err more than the nodes are told, the ones that hold would prove nothing.
-func TestLeasesBreakWhereClocksErrMoreThanTheNodesAreTold(t *testing.T) {
+// A lease is only as reliable as the clocks (§6.4.1). If clocks that drift beyond the bound never broke a lease, the
+// runs in which leases hold would prove nothing.
+func TestLeasesBreakWhenClocksDriftBeyondTheConfiguredBound(t *testing.T) {
 	skipShort(t)
 	broken := uint64(0)
 	for seed := uint64(1); seed <= 60; seed++ {

@@ -11,24 +11,26 @@ import (
 )
 
 func init() {
-	for _, r := range [][2]string{
+	for _, r := range []struct{ name, why string }{
 		{"slow-commits", "While a majority can talk and write, however slowly, it must elect a leader and commit."},
-		{"slow-elections", "Slowness that lasts may move leadership to a faster server, but then elections must stop."},
+		{"slow-elections", "Lasting slowness may move leadership to a faster server, but then elections must stop."},
 		{"slow-catch-up", "A server that returns must catch up while clients keep writing (§5.1)."},
-		{"slow-membership", "A learner that keeps up must get its vote while clients keep writing (§4.2.1)."},
+		{"slow-membership", "A learner that keeps up must be promoted while clients keep writing (§4.2.1)."},
 	} {
-		rules.Add(rules.Rule{Name: r[0], Class: rules.Liveness, At: []rules.Trigger{rules.AtDegradation}, Why: r[1]})
+		rules.Add(rules.Rule{Name: r.name, Class: rules.Liveness, At: []rules.Trigger{rules.AtDegradation}, Why: r.why})
 	}
 }
 
-// A degradation is the last phase of some runs: one server or all are slow for good, under steady load.
+// A degradation is the last phase of some runs, in which one server or all servers are permanently slow under a steady
+// load.
 type degradation struct {
 	*Simulation
 	slowness runstate.Slowness
-	unit     uint64 // election timeouts that one write may take
+	unit     uint64 // how many election timeouts one write may take; the time limits are multiples of it
 }
 
-// degrade checks that slow is not down.
+// degrade sometimes makes servers permanently slow, and may also cut one server off. It checks that the cluster keeps
+// committing, lets the cut-off server catch up, and can still demote and promote a member.
 func (s *Simulation) degrade() {
 	if s.Options.Degradation == 0 || !s.Decisions.Chance(s.Options.Degradation) {
 		return
@@ -40,15 +42,15 @@ func (s *Simulation) degrade() {
 	}
 	s.Evaluated[rules.AtDegradation]++
 	d := s.drawDegradation()
-	slow := [...]*cluster.Server{nil, nil, leader, follower}[s.Decisions.Draw(4)] // nil: all
+	slow := [...]*cluster.Server{nil, nil, leader, follower}[s.Decisions.Draw(4)] // nil means all servers
 	for _, server := range s.Servers[:s.Count] {
-		server.Slowness = (runstate.Slowness{})
+		server.Slowness = runstate.Slowness{}
 		if slow == nil || server == slow {
 			server.Slowness = d.slowness
-			s.Tracef(&server.Process, "becomes slow for good: %+v", d.slowness)
+			s.Tracef(&server.Process, "becomes permanently slow: %+v", d.slowness)
 		}
 	}
-	// The logs are small. The load is one with which the slowest server can keep up.
+	// The logs are small, so the load is reduced to a rate with which the slowest server can keep up.
 	s.Degraded = true
 	s.Options.ClientEvery = d.unit * s.Options.ElectionTimeout / 4
 	if dead := [...]*cluster.Server{nil, leader, s.SpareFollower(leader)}[s.Decisions.Draw(3)]; dead != nil {
@@ -64,8 +66,8 @@ func (s *Simulation) degrade() {
 	d.expectRole(follower, true)
 }
 
-// drawDegradation draws from the bounds of docs/reference/limits.md. At an election timeout of 500 ms they are syncs of 2 s, round
-// trips of 300 ms, and 2 Mbit/s.
+// drawDegradation draws a slowness within the bounds of docs/reference/limits.md. With an election timeout of 500 ms,
+// these bounds are syncs of 2 s, round trips of 300 ms, and 2 Mbit/s.
 func (s *Simulation) drawDegradation() degradation {
 	timeout := s.Options.ElectionTimeout
 	upTo := func(most uint64) uint64 {
@@ -77,13 +79,15 @@ func (s *Simulation) drawDegradation() degradation {
 	return degradation{s, slowness, 1 + (2*slowness.Sync+2*slowness.Message+slowness.Apply+timeout-1)/timeout}
 }
 
+// expect fails the run unless the condition holds within the given multiple of d.unit.
 func (d *degradation) expect(rule string, units uint64, what string, holds func() bool) {
 	if !d.await(units*d.unit, holds) {
 		d.Fail(rule, "waited %d election timeouts for %s, with slowness %+v (%s)", units*d.unit, what, d.slowness, d.status())
 	}
 }
 
-// expectSteadyCommits allows two more leaders after the first commit: that one may be slow, and so may its successor.
+// expectSteadyCommits checks that the cluster keeps committing and that elections stop. It allows two changes of leader
+// after the first commit, because the first leader may be slow, and so may its successor.
 func (d *degradation) expectSteadyCommits() {
 	const commits, leadersMax = 8, 3
 	terms := map[raft.Term]bool{}
@@ -98,6 +102,7 @@ func (d *degradation) expectSteadyCommits() {
 	}
 }
 
+// expectCatchingUp checks that every voter applies the entries that are committed by now.
 func (d *degradation) expectCatchingUp() {
 	for _, voter := range membership.Voters(&d.Leader.LastState.Configuration) {
 		s := d.Find(voter.ID)
@@ -107,9 +112,9 @@ func (d *degradation) expectCatchingUp() {
 	}
 }
 
-// expectRole asks for a member to be a voter, or a learner, until that is committed.
+// expectRole asks the leader to make s a voter, or a learner if voter is false, until that change is committed.
 func (d *degradation) expectRole(s *cluster.Server, voter bool) {
-	d.expect("slow-membership", membershipBound, fmt.Sprintf("a change of the vote of server %d", s.ID), func() bool {
+	d.expect("slow-membership", membershipBound, fmt.Sprintf("the promotion or demotion of server %d", s.ID), func() bool {
 		leader := d.EstablishedLeader()
 		if leader == nil || leader.LastState.Configuration.Outgoing != 0 ||
 			leader.LastState.Configured > leader.LastState.Commit {

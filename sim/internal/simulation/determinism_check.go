@@ -8,10 +8,10 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// rerunEvery is the average number of passing seeds for each one that is run twice.
+// One in rerunEvery passing seeds is run twice, to check that the simulation is deterministic.
 const rerunEvery = 20
 
-// rerunDue reports whether to run a seed again: every failure, and one passing seed in
+// rerunDue reports whether a seed should be run again. That is true for every failing seed, and for one passing seed in
 // rerunEvery.
 func (r *Result) rerunDue() bool {
 	return r.Failure != nil || runhash.Mix(r.Seed, 0x616761696e)%rerunEvery == 0
@@ -25,8 +25,8 @@ func (r *Result) rerun() {
 	r.compare(<-done)
 }
 
-// compare fails a result if its rerun differs: then the run is nondeterministic, and failures may
-// not be reproducible.
+// compare marks r as failed if its rerun differs, because the failures of a nondeterministic run may not be
+// reproducible.
 func (r *Result) compare(again Result) {
 	r.reruns = 1
 	r.rerunMessages = again.Messages

@@ -34,7 +34,7 @@ func TestEveryFailureIsRunAgain(t *testing.T) {
 	}
 }
 
-func TestARunThatDoesNotComeOutTheSameAgainFails(t *testing.T) {
+func TestARunWhoseRerunDiffersFailsAsNondeterministic(t *testing.T) {
 	broken := &rules.Failure{Rule: "lease", What: "a sentence", At: 1}
 	later := &rules.Failure{Rule: "lease", What: "a sentence", At: 2}
 	for _, c := range []struct {

@@ -5,7 +5,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// Until lets events happen up to a time, or until a rule is broken.
+// Until processes events up to the given virtual time, or until the run fails.
 func (s *Simulation) Until(time uint64) {
 	for s.Failure == nil && len(s.Queue.Heap) > 0 && s.Queue.Heap[0].At <= time {
 		if (s.halt != nil && s.halt.reached(s, s.Queue.Heap[0].At)) || !s.Step() {
@@ -15,7 +15,8 @@ func (s *Simulation) Until(time uint64) {
 	s.Now = max(s.Now, time)
 }
 
-// Step lets the next event happen. It returns false if time stands still.
+// Step processes the next event. It fails the run and returns false if too many events have happened without time
+// passing.
 func (s *Simulation) Step() bool {
 	e := s.Queue.Take(&s.Decisions)
 	if e.At > s.Now {
@@ -42,7 +43,7 @@ func (s *Simulation) Step() bool {
 	return true
 }
 
-// dispatch lets one event happen.
+// dispatch passes an event to its handler.
 func (s *Simulation) dispatch(e *events.Event) {
 	defer s.RecoverPanic()
 	switch e.Kind {
@@ -71,7 +72,7 @@ func (s *Simulation) dispatch(e *events.Event) {
 	}
 	server := s.Servers[e.Server]
 	if e.Kind != events.Deliver && e.Boot != server.Boot {
-		return // meant for a process that has ended
+		return // The event was for a process that has since ended.
 	}
 	if server.Up && server.PausedUntil > s.Now {
 		s.Postpone(server, e)

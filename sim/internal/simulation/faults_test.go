@@ -8,33 +8,35 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// A faultSwitch is a fault, with what turns it on and how often it then happened.
+// A faultSwitch describes one fault: on enables it, and count is the coverage counter that shows that it occurred.
 type faultSwitch struct {
 	name  string
 	on    func(*options.Options)
 	count int
 }
 
-// switches are the faults of clocks, nodes and the network.
+// switches lists the faults of clocks, nodes and the network.
 var switches = []faultSwitch{
 	{"loss", func(o *options.Options) { o.Loss = 100_000 }, coverage.LostMessages},
 	{"duplication", func(o *options.Options) { o.Duplication = 100_000 }, coverage.Duplicates},
 	{"corruption", func(o *options.Options) { o.Corruption = 100_000 }, coverage.Corruptions},
-	{"garbling", func(o *options.Options) { o.UndetectedCorruption = 100_000 }, coverage.GarbledMessages},
+	{"undetected corruption", func(o *options.Options) { o.UndetectedCorruption = 100_000 }, coverage.GarbledMessages},
 	{"bounded links", func(o *options.Options) { o.LinkCapacity = 1; o.ClientEvery /= 30 }, coverage.LinkOverflows},
 	{"partitions", func(o *options.Options) { o.Partitions = 1 }, coverage.Partitions},
 	{"one-way cuts at the leader", func(o *options.Options) { o.OneWayLeaderCuts = 1 }, coverage.OneWayLeaderCuts},
 	{"flapping", func(o *options.Options) { o.FlappingLinks = 1 }, coverage.FlappingLinks},
-	{"clogs", func(o *options.Options) { o.LinkStalls = 1 }, coverage.LinkStalls},
+	{"link stalls", func(o *options.Options) { o.LinkStalls = 1 }, coverage.LinkStalls},
 	{"staggered stalls", func(o *options.Options) { o.StaggeredStalls = 1 }, coverage.StaggeredStalls},
 	{"filters", func(o *options.Options) { o.MessageFilters = 1 }, coverage.HeldMessages},
 	{"crashes", func(o *options.Options) { o.Crashes = 1 }, coverage.Crashes},
 	{"pauses", func(o *options.Options) { o.Pauses = 1 }, coverage.Pauses},
-	{"clocks that stand", func(o *options.Options) {
+	{"clocks that stop in a pause", func(o *options.Options) {
 		o.Pauses = 1
 		o.ClocksStopInPause = decisions.Million
 	}, coverage.StoppedClocks},
-	{"unfit clocks", func(o *options.Options) { o.ClocksStopInPause = decisions.Million }, coverage.ClocksStopInPause},
+	{"clocks that are unfit for leases", func(o *options.Options) {
+		o.ClocksStopInPause = decisions.Million
+	}, coverage.ClocksStopInPause},
 	{"slow nodes", func(o *options.Options) { o.SlowNodes = 1 }, coverage.SlowNodes},
 	{"drift", func(o *options.Options) {
 		o.ClockErrorPPM = 200_000
@@ -59,7 +61,8 @@ func TestEveryFaultCanBeSwitchedOnByItself(t *testing.T) {
 	checkSwitches(t, switches, calmOptions(), 5, 5)
 }
 
-// checkSwitches tries each fault in some seeds. In the first seeds without any fault, none must occur.
+// checkSwitches first runs the calm options for seeds 1 to without, in which no fault may occur. It then runs each
+// fault for the given number of seeds.
 func checkSwitches(t *testing.T, all []faultSwitch, calm options.Options, seeds, without uint64) {
 	t.Helper()
 	for seed := uint64(1); seed <= without; seed++ {
@@ -75,7 +78,7 @@ func checkSwitches(t *testing.T, all []faultSwitch, calm options.Options, seeds,
 	}
 }
 
-// check enables a fault in some seeds: it must occur and break no rule.
+// check runs seeds with the fault enabled. The fault must occur, and must not cause a violation.
 func (s *faultSwitch) check(t *testing.T, calm options.Options, seeds uint64) {
 	t.Helper()
 	total := uint64(0)

@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// flashOptions are those of a calm cluster of boards.
+// flashOptions returns the options for a cluster on simulated flash memory, with no faults.
 func flashOptions() options.Options {
 	o := calmOptions()
 	o.Store = options.FlashStore
@@ -26,8 +26,8 @@ var flashSwitches = []faultSwitch{
 		o.Crashes = 9
 		o.CrashInStep = decisions.Million
 	}, coverage.FlashPowerFailures},
-	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
-	{"rot that is repaired", func(o *options.Options) {
+	{"corrupt entries", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
+	{"corrupt entries that are repaired", func(o *options.Options) {
 		o.EntryCorruptions = 3
 		o.Crashes = 3
 		o.CrashInStep = decisions.Million
@@ -38,7 +38,7 @@ func TestEveryFaultOfABoardsFlashCanBeSwitchedOnByItselfAndIsSurvived(t *testing
 	checkSwitches(t, flashSwitches, flashOptions(), 10, 1)
 }
 
-func TestASeedInAboutSixRunsOnABoardsFlash(t *testing.T) {
+func TestAboutOneSeedInSixUsesTheFlashStore(t *testing.T) {
 	count := 0
 	for seed := uint64(1); seed <= 3000; seed++ {
 		if options.FromSeed(seed, 0).Store == options.FlashStore {
@@ -50,7 +50,7 @@ func TestASeedInAboutSixRunsOnABoardsFlash(t *testing.T) {
 	}
 }
 
-func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
+func TestTheChecksDetectAFlashStoreThatLosesData(t *testing.T) {
 	for name, c := range map[string]struct {
 		lie  func(s *cluster.Server)
 		want string
@@ -59,7 +59,7 @@ func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
 		"another vote": {func(s *cluster.Server) {
 			s.Disk.DurableLog.Hard.Vote.ID += 7
 		}, "were durable"},
-		"what is programmed twice": {func(s *cluster.Server) {
+		"a block that is programmed twice": {func(s *cluster.Server) {
 			f := s.Disk.Flash
 			f.Device.WriteAt(make([]byte, storage.FlashBlockBytes), f.Device.Size()-storage.FlashBlockBytes)
 			f.Device.WriteAt(make([]byte, storage.FlashBlockBytes), f.Device.Size()-storage.FlashBlockBytes)

@@ -9,9 +9,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-var followedSeeds = flag.Uint64("followed", 6, "the number of runs whose journals are held to the specification")
+var followedSeeds = flag.Uint64("followed", 6, "the number of runs whose journals are checked against the specification")
 
-// journalsOf writes the journals of a seed's run.
+// journalsOf runs a seed with a journal for each server, and returns the names of the journal files.
 func journalsOf(t *testing.T, seed uint64) []string {
 	t.Helper()
 	create, finish := journaltest.Files(t)

@@ -5,8 +5,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// idleOptions are those of five nodes with a heartbeat every 100 ms, without
-// requests and faults.
+// idleOptions returns the options for five nodes that send a heartbeat every 100 ms, with no requests and no faults.
 func idleOptions() options.Options {
 	return options.Options{
 		Nodes: 5, ElectionTimeout: 500 * options.Millisecond, Heartbeat: 100 * options.Millisecond,

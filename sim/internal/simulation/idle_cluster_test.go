@@ -7,13 +7,13 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-func TestAnIdleClusterKeepsItsLeaderAndOnlyBeats(t *testing.T) {
+func TestAnIdleClusterKeepsItsLeaderAndSendsOnlyHeartbeats(t *testing.T) {
 	const seconds = 100
 	r := Idle(seconds)
 	if r.Failure != nil || r.Coverage[coverage.Elections] != 1 || r.Simulated != seconds*1000*options.Millisecond {
 		t.Errorf("in %d ns there were %d elections, and %v", r.Simulated, r.Coverage[coverage.Elections], r.Failure)
 	}
-	// To four followers and back, ten times a second.
+	// Ten heartbeats a second to four followers, and their replies, make 80 messages a second.
 	if low, high := uint64(seconds-5)*80, uint64(seconds)*81; r.Messages < low || r.Messages > high {
 		t.Errorf("%d messages were delivered, want %d to %d", r.Messages, low, high)
 	}

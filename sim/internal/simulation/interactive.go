@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/options"
@@ -12,9 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// An InteractiveRun is a run that is played by hand: between any two events the player may do something
-// to the cluster. What the player leaves open comes from the seed, and everything is recorded, so
-// that a replay has the same hash.
+// An InteractiveRun is a run that a player controls. Between any two events, the player may make a move, such as
+// crashing a server. The seed makes all other choices. Every choice is recorded, so a replay has the same hash.
 type InteractiveRun struct {
 	Simulation Simulation
 	seed       uint64
@@ -34,22 +34,22 @@ func Play(seed uint64, options options.Options, emit func(*trace.Event)) *Intera
 	return s
 }
 
-// Events is how many events and moves there have been.
+// Events returns the number of events and moves so far.
 func (r *InteractiveRun) Events() uint64 { return r.Simulation.Events }
 
-// Now is the true time since the start, in nanoseconds.
+// Now returns the virtual time since the start, in nanoseconds.
 func (r *InteractiveRun) Now() uint64 { return r.Simulation.Now }
 
-// Due is when the next event happens. There is always one, unless a rule is broken.
+// Due returns the time of the next event. There is always a next event unless the run has failed.
 func (r *InteractiveRun) Due() uint64 { return r.Simulation.Queue.Heap[0].At }
 
-// Failure is the rule that is broken, or nil. Nothing happens any more then.
+// Failure returns the violated invariant, or nil. After a failure, Wait and Do have no effect.
 func (r *InteractiveRun) Failure() *rules.Failure { return r.Simulation.Failure }
 
-// Wait lets the next event happen.
+// Wait processes the next event.
 func (r *InteractiveRun) Wait() { r.choose(waitMove) }
 
-// choose has a move come next; the first choices drawn in it are these.
+// choose makes the next move, using the given choices in place of the move's first random decisions.
 func (r *InteractiveRun) choose(choices ...uint64) {
 	sim := &r.Simulation
 	if sim.Failure != nil {
@@ -60,21 +60,24 @@ func (r *InteractiveRun) choose(choices ...uint64) {
 	sim.Decisions.Overrides = nil
 }
 
-// Do makes a move at a true time, which can't be after the next event. The choices are what
-// it is about; those left out are drawn from the seed. Servers count from 0, in stories from 1.
+// Do makes the named move at the virtual time at, which must not be after the next event. The choices are the move's
+// arguments, and omitted arguments are drawn from the seed. Servers are numbered from 0 here, although the
+// playground's stories number them from 1. The moves and their arguments are:
 //
 //	crash, start, pause, resume, isolate   server
-//	wipe, tear, hold, release              server: it loses its disk; loses power in its next write; its disk hangs; works again
-//	skew                                   server; its clock is 0 right, 1 as fast as allowed, 2 as slow
+//	wipe                                   server, which loses its disk
+//	tear                                   server, which loses power during its next write
+//	hold, release                          server, whose disk hangs or works again
+//	skew                                   server; 0 for an exact clock, 1 for the fastest allowed, 2 for the slowest
 //	cut, join                              sender, receiver
 //	heal
 //	lose, repeat                           message, by its ID in the trace
 //	delay                                  message; nanoseconds until it arrives
 //	write                                  server; register; 0 for a plain write
 //	read                                   server; 0 linearizable, 1 by lease, 2 stale; register
-//	clients                                1 if they propose by themselves, or 0
-//	members                                for each server: 0 no member, 1 voter, 2 learner
-//	transfer                               the server that is to lead
+//	clients                                1 if clients propose on their own, or 0
+//	members                                for each server: 0 not a member, 1 voter, 2 learner
+//	transfer                               the server that should become leader
 //	snapshot                               server; two zeros to compact the whole log
 func (r *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 	number := slices.IndexFunc(moves, func(m move) bool { return m.name == name })
@@ -86,8 +89,7 @@ func (r *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 	return nil
 }
 
-// Result returns the result that the session would have if it ended now. The session can
-// continue.
+// Result returns the result that the run would have if it ended now. The run can continue afterwards.
 func (r *InteractiveRun) Result() Result {
 	sim := &r.Simulation
 	source := sim.Decisions
@@ -104,7 +106,7 @@ func (r *InteractiveRun) Result() Result {
 	return result
 }
 
-// Tape is the recording of all that has happened.
+// Tape returns a recording of the run so far.
 func (r *InteractiveRun) Tape() *trace.Tape {
 	result := r.Result()
 	t := result.Tape()
@@ -112,14 +114,14 @@ func (r *InteractiveRun) Tape() *trace.Tape {
 	return &t
 }
 
-// An InFlightMessage is a message that is under way.
+// An InFlightMessage is a message that was sent and has not arrived yet.
 type InFlightMessage struct {
-	Number  uint64 // of the message, as in traces
-	Arrives uint64 // in nanoseconds of true time, if nothing comes in between
+	Number  uint64 // the message's number, as shown in traces
+	Arrives uint64 // the virtual time of its arrival in nanoseconds, unless a move changes that
 }
 
-// InFlight appends the messages in flight, once for each duplicate. It omits those that wait at a
-// paused server.
+// InFlight appends the messages in flight to list, once for each duplicate. It omits messages that wait at a paused
+// server.
 func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 	sim := &r.Simulation
 	for i := range sim.Queue.Heap {
@@ -130,13 +132,14 @@ func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 	return list
 }
 
-// ElectionDeadline returns a server's election deadline in nanoseconds of true time, or 0 if it has none.
+// ElectionDeadline returns a server's election deadline in nanoseconds of virtual time, or 0 if it has none. Servers
+// are numbered from 1.
 func (r *InteractiveRun) ElectionDeadline(server int) uint64 {
 	s := r.Simulation.Servers[server-1]
 	if !s.Up || s.LastState.Role == raft.Leader {
 		return 0
 	}
-	if deadline := s.Driver.Deadline(); deadline != 1<<64-1 {
+	if deadline := s.Driver.Deadline(); deadline != cluster.NoDeadline {
 		return s.Clock.TrueTime(deadline)
 	}
 	return 0

@@ -14,21 +14,21 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A move is what a player may do next. Its target is a decision, too, so that any sequence of
-// decisions is a sequence of moves.
+// A move is something that a player can do to the cluster. A move draws its arguments from the decision source, so that
+// any sequence of decisions is a valid sequence of moves.
 type move struct {
 	name string
 	does func(*Simulation)
 }
 
-// The first two moves. endMove is zero, so a run ends when its recording is exhausted.
+// These constants are positions in moves. endMove is zero, so a run ends when its recording is exhausted.
 const (
 	endMove  = iota
-	waitMove // lets the next event happen
+	waitMove // processes the next event
 	firstPlayerMove
 )
 
-// moves are all there are. Tapes hold their places in this list: new ones go to its end.
+// moves lists all moves. Recordings refer to a move by its position, so add new moves at the end.
 var moves = []move{
 	{name: "end"},
 	{name: "wait"},
@@ -65,8 +65,7 @@ func (s *Simulation) play() {
 	}
 }
 
-// nextMove decides what comes next, and lets it happen. It returns false if that is the
-// end.
+// nextMove draws the next move and makes it. It returns false if the run is over.
 func (s *Simulation) nextMove() bool {
 	switch choice := s.Decisions.Draw(uint64(len(moves))); choice {
 	case endMove:
@@ -79,7 +78,7 @@ func (s *Simulation) nextMove() bool {
 	return true
 }
 
-// makeMove makes a move, some time before the next event.
+// makeMove makes a move at a drawn time between now and the next event.
 func (s *Simulation) makeMove(does func(*Simulation)) {
 	defer s.RecoverPanic()
 	s.Now += s.Decisions.Draw(s.Queue.Heap[0].At - min(s.Now, s.Queue.Heap[0].At) + 1)
@@ -117,8 +116,8 @@ func (s *Simulation) playWipe() {
 	s.Tracef(&server.Process, "loses its disk, and is no longer a member")
 }
 
-// playTornWrite has the power fail in the middle of the server's next write. Where a write is
-// durable as a whole or not at all, it fails before that.
+// playTornWrite cuts a server's power in the middle of its next write. If the server does not use the write-ahead log,
+// it crashes just before its next write or message instead.
 func (s *Simulation) playTornWrite() {
 	if server := s.AnyServer(); server.Up {
 		if server.Disk.Wal != nil {
@@ -167,7 +166,7 @@ func (s *Simulation) playReleaseDisk() {
 	}
 }
 
-// playClockSkew has a clock run as fast or as slowly as clocks may.
+// playClockSkew makes a server's clock exact, or as fast or as slow as the drift bound allows.
 func (s *Simulation) playClockSkew() {
 	server := s.AnyServer()
 	bound := s.ClockError()
@@ -206,8 +205,7 @@ func (s *Simulation) playHeal() {
 	s.traceLinks("links heal")
 }
 
-// anyMessage chooses one of the messages that are under way, by its number, and returns the
-// place of its arrival in the queue.
+// anyMessage draws a message number, and returns the position of that message's delivery in the event queue.
 func (s *Simulation) anyMessage() (place int, found bool) {
 	number := s.Decisions.Draw(1 << 40)
 	place = slices.IndexFunc(s.Queue.Heap, func(e events.Event) bool {
@@ -224,7 +222,7 @@ func (s *Simulation) playDrop() {
 	}
 }
 
-// playDelay delays a message.
+// playDelay reschedules a message to arrive within the next four election timeouts.
 func (s *Simulation) playDelay() {
 	if place, found := s.anyMessage(); found {
 		m := s.messageAt(place)
@@ -234,7 +232,7 @@ func (s *Simulation) playDelay() {
 	}
 }
 
-// playDuplicate has a message arrive once more.
+// playDuplicate delivers a message a second time, a little later.
 func (s *Simulation) playDuplicate() {
 	if place, found := s.anyMessage(); found {
 		m := s.messageAt(place)
@@ -250,7 +248,7 @@ func (s *Simulation) messageAt(place int) *raft.Message {
 	return &s.Network.Packets.All[uint32(s.Queue.Heap[place].Value)].Message
 }
 
-// playWrite has a client ask a server for its next command.
+// playWrite makes a client send its next command to a server.
 func (s *Simulation) playWrite() {
 	if server := s.anyResponsiveServer(); server != nil {
 		s.skipToIdleClient(&s.Workload.Turn)
@@ -258,7 +256,7 @@ func (s *Simulation) playWrite() {
 	}
 }
 
-// playRead has a client ask a server for a value.
+// playRead makes a client read a value from a server.
 func (s *Simulation) playRead() {
 	server := s.anyResponsiveServer()
 	mode := [...]raft.ReadMode{raft.Linearizable, raft.Lease, raft.Stale}[s.Decisions.Draw(3)]
@@ -267,7 +265,7 @@ func (s *Simulation) playRead() {
 	}
 }
 
-// anyResponsiveServer chooses a server to be asked; nil if it can't answer.
+// anyResponsiveServer draws a server, and returns nil if that server is down or paused.
 func (s *Simulation) anyResponsiveServer() *cluster.Server {
 	if server := s.AnyServer(); server.Responsive() {
 		return server
@@ -275,8 +273,8 @@ func (s *Simulation) anyResponsiveServer() *cluster.Server {
 	return nil
 }
 
-// skipToIdleClient advances turn so that the next client has a session and is idle, if there is
-// one.
+// skipToIdleClient advances turn so that the next client is idle and has a session. If there is no such client, turn
+// stays as it is.
 func (s *Simulation) skipToIdleClient(turn *int) {
 	for i := range s.Workload.Clients {
 		next := (*turn + i) % len(s.Workload.Clients)
@@ -287,11 +285,11 @@ func (s *Simulation) skipToIdleClient(turn *int) {
 	}
 }
 
-// playClients has clients propose by themselves, or no longer.
+// playClients sets whether clients propose on their own.
 func (s *Simulation) playClients() { s.Workload.Quiet = s.Decisions.Draw(2) == 0 }
 
-// playMembers asks the leader for a configuration: a decision says of each server whether it is
-// to be no member, a voter or a learner.
+// playMembers asks the leader for a new configuration. For each server, a decision chooses whether it becomes a voter,
+// a learner or neither.
 func (s *Simulation) playMembers() {
 	var r membership.MemberList
 	for _, server := range s.Servers[:s.Count] {
@@ -315,7 +313,7 @@ func (s *Simulation) playTransfer() {
 	}
 }
 
-// responsiveLeader is the last leader, if it can be asked for anything.
+// responsiveLeader returns the latest leader, or nil if that server is down, is paused or has stepped down.
 func (s *Simulation) responsiveLeader() *cluster.Server {
 	if server := s.Leader; server != nil && server.Responsive() && server.LastState.Role == raft.Leader {
 		return server

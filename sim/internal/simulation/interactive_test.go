@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// playable are options in which nothing happens but what the player does.
+// playable returns options with no faults and no operator, so that only the player disturbs the cluster.
 func playable() options.Options {
 	o := options.ForScenarios(options.QueueStore)
 	o.Nodes = 3
@@ -31,7 +31,7 @@ func playable() options.Options {
 	return o
 }
 
-func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
+func TestAReplayOfAnInteractiveRunHasTheSameHash(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 50; seed++ {
 		s := Play(seed, playable(), func(*trace.Event) {})
@@ -73,7 +73,7 @@ func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
 	}
 }
 
-func TestARuleThatBreaksWhereAReplayIsToEndIsBroken(t *testing.T) {
+func TestAViolationInTheLastReplayedEventIsReported(t *testing.T) {
 	s := Play(1, playable(), func(*trace.Event) {})
 	for s.Events() < 300 {
 		s.Wait()
@@ -90,7 +90,7 @@ func TestARuleThatBreaksWhereAReplayIsToEndIsBroken(t *testing.T) {
 	}
 }
 
-func TestAPlayerMayTakeDisksAwayAsOftenAsTheyLike(t *testing.T) {
+func TestAPlayerCanWipeADiskAnyNumberOfTimes(t *testing.T) {
 	s := Play(1, playable(), func(*trace.Event) {})
 	for range 100 {
 		for _, name := range []string{"wipe", "start"} {

@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// calmOptions are those of three nodes with leases, clients and no faults.
+// calmOptions returns the options for three nodes with leases and clients, and no faults.
 func calmOptions() options.Options {
 	return options.Options{
 		Nodes:           3,
@@ -32,12 +32,12 @@ func calmOptions() options.Options {
 	}
 }
 
-// steady is a calm cluster of three with a leader that has committed commands.
+// steady returns a fault-free cluster of three nodes that has committed commands, with its leader and a follower.
 func steady(t *testing.T) (*Simulation, *cluster.Server, *cluster.Server) {
 	return steadyCluster(t, false)
 }
 
-// steadyWithSpec is the same, followed with the specification.
+// steadyWithSpec is like steady, and also checks the run against the specification.
 func steadyWithSpec(t *testing.T) (*Simulation, *cluster.Server, *cluster.Server) {
 	return steadyCluster(t, true)
 }
@@ -57,9 +57,9 @@ func steadyCluster(t *testing.T, spec bool) (*Simulation, *cluster.Server, *clus
 	return sim, leader, sim.Servers[(leader.Slot+1)%3]
 }
 
-// violations are histories that no correct cluster has, each with the rule that
-// must notice it. They begin from a steady cluster and tell the oracles, or make
-// them believe, what did not happen.
+// violations lists situations that can't occur in a correct cluster, each with the invariant that must detect it. Each
+// function starts from a steady cluster, and fakes its situation by changing the recorded state or by calling a check
+// with false arguments.
 var violations = []struct {
 	name, rule string
 	violate    func(sim *Simulation, leader, follower *cluster.Server)
@@ -79,7 +79,7 @@ var violations = []struct {
 		leader.Disk.WrittenLog.Base = 0
 		sim.Invariants.CheckElection(leader)
 	}},
-	{"two votes in a term, told", "one-vote", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"two votes in a term, sent", "one-vote", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.Invariants.Ballots.Add(follower.LastState.Term+1, leader.Member, follower.Incarnation)
 		follower.Disk.DurableLog.Hard.Term = follower.LastState.Term + 2
 		sim.Invariants.CheckVote(follower, follower.LastState.Term+1, follower.Member)
@@ -124,7 +124,7 @@ var violations = []struct {
 		out.Messages[0] = raft.Message{Kind: raft.AppendReply, Index: follower.LastState.Commit + 1}
 		sim.Invariants.CheckReplyIndex(follower, &raft.Message{Kind: raft.Append, Last: follower.LastState.Commit}, &out)
 	}},
-	{"a leader that counts on too much", "match-index", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"a match index beyond the follower's log", "match-index", func(sim *Simulation, leader, follower *cluster.Server) {
 		follower.Disk.DurableLog.Last--
 		sim.Invariants.CheckMatchIndex(leader, follower.Member)
 	}},
@@ -156,7 +156,7 @@ var violations = []struct {
 		follower.LastState.Commit = sim.Invariants.CommitIndex() + 1
 		sim.Invariants.Settled(follower)
 	}},
-	{"a commit of something else", "commit-safety", func(sim *Simulation, _, follower *cluster.Server) {
+	{"a commit of a different entry", "commit-safety", func(sim *Simulation, _, follower *cluster.Server) {
 		follower.LastState.Checked = 0
 		follower.Disk.WrittenLog.Entries[follower.LastState.Commit].Hash++
 		sim.Invariants.Settled(follower)
@@ -186,11 +186,11 @@ var violations = []struct {
 		s := raft.Snapshot{Index: sim.Invariants.CommitIndex() + 1, Term: 1}
 		sim.Invariants.Wrote(&follower.Disk, &raft.Write{Kind: raft.WriteInstall, Snapshot: &s}, &referencelog.Write{})
 	}},
-	{"a state machine of its own", "state-machine-safety", func(sim *Simulation, _, follower *cluster.Server) {
+	{"a state machine that diverges", "state-machine-safety", func(sim *Simulation, _, follower *cluster.Server) {
 		follower.Machine.Hash++
 		sim.Invariants.Applied(follower)
 	}},
-	{"a snapshot of other bytes than another's", "state-machine-safety", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"different snapshots at one index", "state-machine-safety", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.Invariants.SnapshotSaved(leader, 1)
 		follower.Machine.Index = leader.Machine.Index
 		sim.Invariants.SnapshotSaved(follower, 2)
@@ -214,22 +214,23 @@ var violations = []struct {
 		c.Sequence++
 		sim.Workload.Answered(c, c.Serial, response)
 	}},
-	{"an answer that makes no sense", "session", func(sim *Simulation, _, _ *cluster.Server) {
+	{"an impossible response", "session", func(sim *Simulation, _, _ *cluster.Server) {
 		c, _ := busyClient(sim)
 		sim.Workload.Answered(c, c.Serial, []byte{byte(session.StaleSequence)})
 	}},
 	{"an acknowledged command that a machine does not hold", "durability", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.Invariants.RecordAck(leader, leader.Machine.Index, leader.Machine.Result())
-		sim.Invariants.Results = sim.Invariants.Results[:1] // or an invariant would be first
+		// Forget the earlier results, or state-machine-safety would fail first.
+		sim.Invariants.Results = sim.Invariants.Results[:1]
 		follower.Machine.Index = leader.Machine.Index
 		follower.Machine.Hash = leader.Machine.Hash + 1
 		sim.Invariants.Applied(follower)
 	}},
-	{"two clients told of different commands in one place", "durability", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"different commands acknowledged at one index", "durability", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.Invariants.RecordAck(leader, sim.Invariants.CommitIndex()+1, 1)
 		sim.Invariants.RecordAck(follower, sim.Invariants.CommitIndex()+1, 2)
 	}},
-	{"a client told of something else than was applied before", "durability", func(sim *Simulation, leader, _ *cluster.Server) {
+	{"an acknowledgement of a state that was not applied", "durability", func(sim *Simulation, leader, _ *cluster.Server) {
 		sim.Invariants.RecordAck(leader, leader.Machine.Index, leader.Machine.Result()+1)
 	}},
 	{"machines that differ in the end", "durability", func(sim *Simulation, leader, follower *cluster.Server) {
@@ -320,12 +321,12 @@ var violations = []struct {
 		}
 		sim.expectLeader()
 	}},
-	{"a core without a leader although it is whole", "liveness-leader", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"a surviving quorum without a leader", "liveness-leader", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.healOnly(1<<leader.Slot | 1<<follower.Slot)
 		sim.Network.Links[leader.Slot][follower.Slot].Cut = true
 		sim.expectLeader()
 	}},
-	{"a core whose term grows for one outside", "stability", func(sim *Simulation, leader, follower *cluster.Server) {
+	{"a surviving quorum whose term increases", "stability", func(sim *Simulation, leader, follower *cluster.Server) {
 		sim.healOnly(1<<leader.Slot | 1<<follower.Slot)
 		follower.LastState.Term++
 		sim.expectSame(leader, leader.LastState.Term, "in this test")
@@ -338,7 +339,7 @@ var violations = []struct {
 	}},
 }
 
-// busyClient is a client that waits for the answer to a command, and the answer.
+// busyClient returns a client that waits for the response to a write, and a matching response.
 func busyClient(sim *Simulation) (*workload.Client, []byte) {
 	c := &sim.Workload.Clients[0]
 	c.Session = 1
@@ -352,13 +353,13 @@ func busyClient(sim *Simulation) (*workload.Client, []byte) {
 	return c, binary.LittleEndian.AppendUint64(response, c.Input.Value)
 }
 
-func TestEveryOracleNoticesWhatItIsThereFor(t *testing.T) {
+func TestEachInvariantDetectsItsViolations(t *testing.T) {
 	for _, v := range violations {
 		t.Run(v.name, func(t *testing.T) {
 			sim, leader, follower := steady(t)
 			v.violate(sim, leader, follower)
 			if f := sim.Failure; f == nil || f.Rule != v.rule {
-				t.Errorf("%s was to be noticed, but what was is %v", v.rule, f)
+				t.Errorf("want a violation of %s, got %v", v.rule, f)
 			}
 		})
 	}

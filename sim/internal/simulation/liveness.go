@@ -8,18 +8,18 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// How long a healed cluster may take, in election timeouts. An election takes two
-// or three; split votes are possible, but not many in a row.
+// These constants are in election timeouts. The bounds limit how long a healed cluster may take to recover. They are
+// generous, because an election takes two or three timeouts and a split vote may repeat a few times.
 const (
 	leaderBound      = 40
 	membershipBound  = 60
 	answersBound     = 60
 	convergenceBound = 60
-	steadyLength     = 5
+	stableLength     = 5 // how long the leader must then stay in office
 )
 
-// checkLiveness ends all faults, or only those within a surviving quorum, and checks that the healed
-// servers recover for good.
+// checkLiveness ends all faults, or only the faults within a surviving quorum, and checks that the healed servers
+// recover and then stay available.
 func (s *Simulation) checkLiveness() {
 	if s.Recorder != nil {
 		s.Recorder.beginHealing(s)
@@ -45,7 +45,8 @@ func (s *Simulation) checkLiveness() {
 		(*Simulation).expectConvergence, (*Simulation).cutCandidate, (*Simulation).degrade,
 	}
 	if s.Workload.Custom != nil {
-		steps = steps[:4] // the others concern Raft alone
+		// The remaining steps test only Raft, and not the custom state machine.
+		steps = steps[:4]
 	}
 	for _, step := range steps {
 		if s.Failure != nil || s.wasExempted() {
@@ -55,7 +56,7 @@ func (s *Simulation) checkLiveness() {
 	}
 }
 
-// endFaults heals all servers, or those of the surviving quorum.
+// endFaults heals all servers, or only the servers of the surviving quorum.
 func (s *Simulation) endFaults() {
 	if s.Recorder != nil {
 		defer s.Recorder.beginEndOfFaults(s)()
@@ -68,7 +69,8 @@ func (s *Simulation) endFaults() {
 	s.faults.QuietUntil = 0
 	s.Options.ClientEvery = s.Options.ElectionTimeout / 10
 	s.Options.OperatorEvery = s.Options.ElectionTimeout / 2
-	s.Options.BatchMax = min(s.Options.BatchMax, 2) // or a small log fills faster than a snapshot gets across
+	// Larger batches could fill a small log faster than a snapshot can be transferred.
+	s.Options.BatchMax = min(s.Options.BatchMax, 2)
 	for i := range s.Count {
 		if server := s.Servers[i]; s.Survives(server) {
 			s.healServer(server)
@@ -92,12 +94,13 @@ func (s *Simulation) healServer(server *cluster.Server) {
 		s.Coverage[coverage.Restarts]++
 		server.StartWithOldCopyCheck()
 	case server.Disk.Unrecoverable:
-		server.Crash() // the operator restarts it to find out
+		// The operator restarts the server, which then discovers the damage.
+		server.Crash()
 	}
 }
 
-// await lets time pass until a condition holds, for at most a number of
-// election timeouts. It returns false if it never does.
+// await advances time until a condition holds or the run fails. It returns false if the given number of election
+// timeouts passes first.
 func (s *Simulation) await(timeouts uint64, holds func() bool) bool {
 	deadline := s.Now + timeouts*s.Options.ElectionTimeout
 	for s.Failure == nil && !holds() {
@@ -109,8 +112,8 @@ func (s *Simulation) await(timeouts uint64, holds func() bool) bool {
 	return true
 }
 
-// expectLeader waits for a leader that commits something proposed after the
-// faults have ended.
+// expectLeader waits for an established leader, and for clients to see a higher index than they had seen when the
+// faults ended.
 func (s *Simulation) expectLeader() {
 	s.Evaluated[rules.AtLeaderAwaited]++
 	before := s.Invariants.Acked
@@ -119,13 +122,14 @@ func (s *Simulation) expectLeader() {
 		if s.isExemptFromLiveness() {
 			return
 		}
-		s.Fail("liveness-leader", "%d election timeouts after all was healed no server leads and commits proposals (%s)",
+		s.Fail("liveness-leader", "%d election timeouts after the faults ended, no leader commits proposals (%s)",
 			bound, s.status())
 	}
 }
 
-// repairBound is the extra time to elect a server that lacks bodies. Without a leader it fetches
-// one body per election, from a random member, and only one member may have it.
+// repairBound returns the extra election timeouts that are allowed for electing a server with damaged entries. Without
+// a leader, such a server fetches one entry per election from a random member, and possibly only one member has the
+// entry.
 func (s *Simulation) repairBound() uint64 {
 	bodies := uint64(0)
 	for _, server := range s.Servers[:s.Count] {
@@ -136,49 +140,57 @@ func (s *Simulation) repairBound() uint64 {
 	return 30 * bodies
 }
 
-// expectMembership waits until the membership is one that can stay.
+// expectMembership waits until membershipSettled is true.
 func (s *Simulation) expectMembership() {
 	s.Evaluated[rules.AtMembershipAwaited]++
-	if !s.await(membershipBound, func() bool {
-		server := s.EstablishedLeader()
-		return server != nil && !s.Unreplaced && server.IsVoter() && server.LastState.Configuration.Outgoing == 0 &&
-			server.LastState.Configured <= server.LastState.Commit &&
-			(server.LastState.Configuration.Learners == 0 || len(membership.Voters(&server.LastState.Configuration)) >= 3)
-	}) {
-		s.Fail("liveness-membership", "%d election timeouts after all was healed the membership has not settled (%s)",
+	if !s.await(membershipBound, s.membershipSettled) {
+		s.Fail("liveness-membership", "%d election timeouts after the faults ended, the membership has not settled (%s)",
 			membershipBound, s.status())
 	}
 }
 
-// expectConvergence waits, without proposals, until nothing is pending and
-// all members have the same log and state.
+// membershipSettled reports whether the operator has nothing left to change. Every member that lost its disk has been
+// replaced, the leader is a voter in a committed configuration that is not joint, and learners remain only if there are
+// at least three voters.
+func (s *Simulation) membershipSettled() bool {
+	leader := s.EstablishedLeader()
+	if leader == nil || s.Unreplaced || !leader.IsVoter() {
+		return false
+	}
+	config := &leader.LastState.Configuration
+	if config.Outgoing != 0 || leader.LastState.Configured > leader.LastState.Commit {
+		return false
+	}
+	return config.Learners == 0 || len(membership.Voters(config)) >= 3
+}
+
+// expectConvergence stops proposals, and waits until all members have the same log and state.
 func (s *Simulation) expectConvergence() {
 	s.Evaluated[rules.AtConvergenceAwaited]++
 	s.Workload.Quiet = true
 	if !s.await(convergenceBound, s.converged) {
 		s.Invariants.CheckAgreement()
-		s.Fail("liveness-convergence", "%d election timeouts after the last proposal members differ (%s)",
+		s.Fail("liveness-convergence", "%d election timeouts after the last proposal, the members still differ (%s)",
 			convergenceBound, s.status())
 	}
 	s.Workload.Quiet = false
 }
 
-// expectAnswers waits until every client knows the outcome of its proposals. That needs further
-// proposals: a lost one may have an index far beyond the end of the log, if an isolated leader
-// kept accepting them.
+// expectAnswers waits until every client knows the outcome of its earlier requests. Clients keep proposing meanwhile,
+// because the outcome of a proposal is known only when its index is committed. That index may be far beyond the end of
+// the log if an isolated leader kept accepting proposals.
 func (s *Simulation) expectAnswers() {
 	s.Evaluated[rules.AtAnswersAwaited]++
 	before := s.Now
-	// Clients propose more than two entries in an election timeout, one client after the other.
+	// Clients take turns and propose more than two entries per election timeout, so the bound grows with both numbers.
 	bound := answersBound + s.entriesLeftToCommit()/2 + uint64(len(s.Workload.Clients))
 	if !s.await(bound, func() bool { return !s.pending(before) }) {
-		s.Fail("liveness-pending", "%d election timeouts after all was well a client still waits for an answer (%s)",
+		s.Fail("liveness-pending", "%d election timeouts after the cluster recovered, a client still waits for a response (%s)",
 			bound, s.status())
 	}
 }
 
-// entriesLeftToCommit is how many entries lie between the end of what is committed and the
-// last proposal that a client waits for.
+// entriesLeftToCommit returns the distance from the commit index to the highest proposal that a client waits for.
 func (s *Simulation) entriesLeftToCommit() uint64 {
 	farthest := s.Invariants.CommitIndex()
 	for i := range s.Count {
@@ -193,8 +205,8 @@ func (s *Simulation) entriesLeftToCommit() uint64 {
 	return uint64(farthest - s.Invariants.CommitIndex())
 }
 
-// pending reports whether a client of a member still waits for what it proposed or
-// read before a time.
+// pending reports whether a client still waits for a proposal or a read that it sent to a member before the given time.
+// It also returns true while there is no established leader.
 func (s *Simulation) pending(before uint64) bool {
 	leader := s.EstablishedLeader()
 	if leader == nil {
@@ -203,7 +215,7 @@ func (s *Simulation) pending(before uint64) bool {
 	for i := range s.Count {
 		server := s.Servers[i]
 		if leader.LastState.Configuration.Find(server.Member) == 0 || !s.Survives(server) {
-			continue // it receives no more entries
+			continue // The server receives no more entries, so it can't learn any outcome.
 		}
 		r := &s.Workload.Requests[server.Slot]
 		if waiting := r.Proposals.Waiting(); len(waiting) > 0 && waiting[0].At < before {
@@ -219,6 +231,8 @@ func (s *Simulation) pending(before uint64) bool {
 	return s.Workload.WaitingClient(before) != nil
 }
 
+// converged reports whether the leader has committed its whole log, and every healed member has the leader's term, log
+// and state.
 func (s *Simulation) converged() bool {
 	leader := s.EstablishedLeader()
 	if leader == nil || leader.LastState.Commit != leader.LastState.Last {
@@ -226,9 +240,10 @@ func (s *Simulation) converged() bool {
 	}
 	config := &leader.LastState.Configuration
 	for rest := config.AllMembers(); rest != 0; rest &= rest - 1 {
-		server := s.Find(config.Members[membership.FirstSlot(rest)].ID)
-		if server != nil &&
-			(!s.Survives(server) || (server.Member != config.Members[membership.FirstSlot(rest)] && s.Surviving != 0)) {
+		member := config.Members[membership.FirstSlot(rest)]
+		server := s.Find(member.ID)
+		// A member whose disk was wiped is not replaced while only a quorum is healed, so it can't catch up.
+		if server != nil && (!s.Survives(server) || (server.Member != member && s.Surviving != 0)) {
 			continue
 		}
 		if server == nil || !server.Up || server.LastState.Term != leader.LastState.Term ||
@@ -241,22 +256,22 @@ func (s *Simulation) converged() bool {
 	return true
 }
 
-// expectStableLeader checks that a leader connected to all servers stays, once all delayed messages
-// and writes have completed.
+// expectStableLeader waits until all delayed messages and writes have completed, and then checks that the leader and
+// the term stay the same.
 func (s *Simulation) expectStableLeader() {
 	s.Until(max(s.Now, s.Options.FaultPhase+4*s.Options.FaultLength))
 	leader := s.EstablishedLeader()
 	term := s.highestTerm()
 	if leader == nil {
-		s.Fail("stability", "the leader was lost although all is well (%s)", s.status())
+		s.Fail("stability", "the leader was lost although there are no faults (%s)", s.status())
 		return
 	}
-	s.pass(steadyLength)
-	s.expectSame(leader, term, "although all was well")
+	s.pass(stableLength)
+	s.expectSame(leader, term, "although there were no faults")
 }
 
-// isolateFollower cuts a voter off for several election timeouts. When it comes
-// back it must not disturb the cluster (PreVote, §9.6).
+// isolateFollower cuts a voter off for several election timeouts. When the voter is reconnected, it must not disrupt
+// the leader (PreVote, §9.6).
 func (s *Simulation) isolateFollower() {
 	leader := s.EstablishedLeader()
 	term := s.highestTerm()
@@ -278,9 +293,9 @@ func (s *Simulation) isolateFollower() {
 	s.expectSame(leader, term, "when a follower that was cut off came back")
 }
 
-// cutLeaderToFollower cuts the leader's messages to one voter, without
-// proposals, so that its log stays as good as any. It will campaign; but the
-// others hear the leader and must not help (leader stickiness, §4.2.3).
+// cutLeaderToFollower drops the leader's messages to one voter. Proposals are stopped, so that the voter's log stays up
+// to date. The voter will campaign, but the other voters still hear the leader and must reject it (leader stickiness,
+// §4.2.3).
 func (s *Simulation) cutLeaderToFollower() {
 	leader := s.EstablishedLeader()
 	term := s.highestTerm()
@@ -303,8 +318,9 @@ func (s *Simulation) cutLeaderToFollower() {
 	s.expectSame(leader, term, "when a follower heard it again")
 }
 
-// cutCandidate, in one of eight runs, cuts a voter's messages while it campaigns for a transfer (§3.10). It comes
-// back in a higher term than the leader's, and its pre-votes depose no leader: the cluster must converge all the same.
+// cutCandidate, in one run of eight, drops a voter's messages while it campaigns after a leadership transfer (§3.10).
+// The voter then has a higher term than the leader, but its pre-votes do not depose the leader. The cluster must still
+// converge.
 func (s *Simulation) cutCandidate() {
 	if s.Decisions.Draw(8) != 7 {
 		return
@@ -324,10 +340,10 @@ func (s *Simulation) cutCandidate() {
 	s.expectConvergence()
 }
 
-// pass lets a number of election timeouts pass.
+// pass advances time by the given number of election timeouts.
 func (s *Simulation) pass(timeouts uint64) { s.Until(s.Now + timeouts*s.Options.ElectionTimeout) }
 
-// expectSame checks that the leader still leads and that no member's term grew.
+// expectSame checks that the given leader is still the leader, and that no member's term has increased.
 func (s *Simulation) expectSame(leader *cluster.Server, term raft.Term, when string) {
 	s.Evaluated[rules.AtStableLeader]++
 	if s.Failure == nil && (leader == nil || s.EstablishedLeader() != leader || s.highestTerm() != term) {
@@ -335,7 +351,7 @@ func (s *Simulation) expectSame(leader *cluster.Server, term raft.Term, when str
 	}
 }
 
-// highestTerm is the highest term of a member.
+// highestTerm returns the highest term among the healed, running members of the latest leader's configuration.
 func (s *Simulation) highestTerm() raft.Term {
 	highest := raft.Term(0)
 	if s.Leader == nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// A healed cluster, or a surviving quorum, must commit again. Exemptions are proven from what the
-// stores hold, and counted.
+// A healed cluster, or a surviving quorum, must commit again, except in the few situations in this file. The simulator
+// verifies from the contents of the stores that such an exemption applies, and counts the run.
 
-// isExemptFromLiveness reports whether no server can commit anything any more. The surviving quorum may have
-// received, from a leader outside of it, a configuration of which it is no quorum.
+// isExemptFromLiveness reports whether the cluster can't commit again for a known reason, and counts that reason. The
+// third reason is that a leader outside the surviving quorum sent it a configuration in which it is no longer a quorum.
 func (s *Simulation) isExemptFromLiveness() bool {
 	switch {
 	case s.logsFull():
@@ -32,8 +32,8 @@ func (s *Simulation) wasExempted() bool {
 	return s.Coverage[coverage.ExemptFullLogs]+s.Coverage[coverage.ExemptNoneElectable]+s.Coverage[coverage.ExemptQuorumReplaced] != 0
 }
 
-// logsFull reports whether so many voters have full logs that the other survivors are no quorum.
-// Every leader since the last commit has left a no-op; Settings.Reserve bounds how many fit.
+// logsFull reports whether so many voters have full logs that the remaining healed voters are not a quorum. This can
+// happen because each new leader appends a no-op, and Settings.Reserve has room for only a limited number of no-ops.
 func (s *Simulation) logsFull() bool {
 	if s.Leader == nil {
 		return false
@@ -44,17 +44,21 @@ func (s *Simulation) logsFull() bool {
 	return able != all && !membership.IsQuorum(able, config)
 }
 
-// logIsFull reports whether a server's log is full to the last entry, reserve and all, with
-// entries none of which it knows to be committed, so that nothing can be compacted.
-// Normally the core's own entries fill the reserve. If a former leader is excluded, its followers
-// may also be full of entries that it committed without telling them.
+// logIsFull reports whether a server's log is completely full, including the reserve, and can't be compacted because
+// the server knows none of the entries to be committed.
+//
+// Normally this counts only if the core's own entries have filled the reserve. If a former leader may be unable to
+// return, any entries count, because that leader may have committed them without telling its followers.
 func (s *Simulation) logIsFull(server *cluster.Server) bool {
 	log := &server.Disk.WrittenLog
 	full := server.Up && server.Disk.Room().Entries == 0 && log.Base == server.LastState.Commit &&
 		server.LastState.Commit < log.Last
-	return full &&
-		(s.countNonCommands(server) >= min(options.ReserveMin, s.Options.Reserve) || s.Unreplaced ||
-			s.DamagedServers() > 0 || s.Coverage[coverage.SurvivingQuorums] > 0)
+	if !full {
+		return false
+	}
+	reserveUsedUp := s.countNonCommands(server) >= min(options.ReserveMin, s.Options.Reserve)
+	leaderMayBeMissing := s.Unreplaced || s.DamagedServers() > 0 || s.Coverage[coverage.SurvivingQuorums] > 0
+	return reserveUsedUp || leaderMayBeMissing
 }
 
 // countNonCommands counts the entries in a log that are not commands.
@@ -68,14 +72,14 @@ func (s *Simulation) countNonCommands(server *cluster.Server) uint32 {
 	return count
 }
 
-// noneElectable reports whether every server that could lead (it has log space and no unrecoverable
-// entry) has an older log than a quorum (§3.6.1).
+// noneElectable reports whether some servers can't lead because of a full log or an unrecoverable entry, and the logs
+// of all other servers are too far behind to win an election (§3.6.1).
 func (s *Simulation) noneElectable() bool {
 	hindered := false
 	for _, server := range s.Servers[:s.Count] {
 		switch {
 		case !server.Up || !s.Survives(server):
-		case s.logIsFull(server) || s.lostForGood(server):
+		case s.logIsFull(server) || s.hasUnrecoverableEntry(server):
 			hindered = true
 		case s.electable(server):
 			return false
@@ -84,8 +88,8 @@ func (s *Simulation) noneElectable() bool {
 	return hindered
 }
 
-// lostForGood reports whether a server lacks an entry's body that no survivor can supply.
-func (s *Simulation) lostForGood(server *cluster.Server) bool {
+// hasUnrecoverableEntry reports whether a server has a damaged entry that no healed server can supply.
+func (s *Simulation) hasUnrecoverableEntry(server *cluster.Server) bool {
 	index := server.Disk.Room().Damaged
 	if index == 0 || !server.Disk.WrittenLog.Holds(index) {
 		return false
@@ -95,7 +99,7 @@ func (s *Simulation) lostForGood(server *cluster.Server) bool {
 		switch {
 		case other == server || !other.Up || !s.Survives(other) || index > log.Last:
 		case index <= log.Base:
-			return false // its snapshot stands for it
+			return false // The other server's snapshot covers the entry.
 		case log.At(index).Hash == server.Disk.WrittenLog.At(index).Hash && other.Disk.Room().Damaged != index:
 			return false
 		}
@@ -103,7 +107,7 @@ func (s *Simulation) lostForGood(server *cluster.Server) bool {
 	return true
 }
 
-// electable reports whether a quorum of a server's configuration could vote for it.
+// electable reports whether a quorum of a server's configuration could vote for the server, judging by their logs.
 func (s *Simulation) electable(server *cluster.Server) bool {
 	config := &server.LastState.Configuration
 	return membership.IsQuorum(s.VotersOf(config, func(other *cluster.Server) bool {

@@ -13,21 +13,22 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/referencelog"
 )
 
-func TestACoreIsAQuorumOfEveryConfigurationThatItGoesBy(t *testing.T) {
+func TestTheChosenSurvivorsAreAQuorumOfEveryConfigurationTheyUse(t *testing.T) {
 	sim, leader, follower := steady(t)
 	for range 20 {
 		if c := sim.chooseSurvivors(); bits.OnesCount16(uint16(c)) < 2 {
-			t.Errorf("of three servers the core is %b", c)
+			t.Errorf("of three servers the surviving quorum is %b", c)
 		}
 	}
-	leader.LastState.Configuration.Outgoing = 1<<leader.Slot | 1<<5 | 1<<6 // two of them are unknown
+	// Slots 5 and 6 hold no known server.
+	leader.LastState.Configuration.Outgoing = 1<<leader.Slot | 1<<5 | 1<<6
 	if c := sim.chooseSurvivors(); c != 0 {
-		t.Errorf("the core is %b although most of the outgoing voters are outside", c)
+		t.Errorf("the surviving quorum is %b although most of the outgoing voters are outside", c)
 	}
 	leader.LastState.Configuration.Outgoing = 0
 	follower.Disk.LostBodies = append(follower.Disk.LostBodies, 1)
 	if c := sim.chooseSurvivors(); c.Has(follower) {
-		t.Errorf("the core is %b although server %d has lost a body", c, follower.ID)
+		t.Errorf("the surviving quorum is %b although server %d has lost a body", c, follower.ID)
 	}
 }
 
@@ -39,16 +40,17 @@ func TestAServerWithoutAConfigurationIsNoQuorum(t *testing.T) {
 	}
 }
 
-func TestABrokenServerStaysAsItIs(t *testing.T) {
-	for kind := range uint64(hungForGood) { // a store of blocks can't hang
+func TestAPermanentlyBrokenServerStaysBroken(t *testing.T) {
+	for kind := range uint64(brokenDisk) { // a BlockStore can't hang
 		sim, outside, _ := steady(t)
 		sim.Surviving = (1<<sim.Count - 1) &^ (1 << outside.Slot)
 		sim.Decisions = decisions.Recorded([]uint64{kind})
 		sim.Healed = true
-		sim.breakForGood(outside)
+		sim.breakPermanently(outside)
 		sim.pass(5)
 		in := 0
-		out := 0 // servers of the core that can talk to it, and to which it can
+		// These count the survivors that can send to the broken server, and the survivors to which it can send.
+		out := 0
 		for slot := range sim.Count {
 			if sim.Surviving>>slot&1 != 0 && !sim.Network.Links[slot][outside.Slot].Cut {
 				in++
@@ -57,10 +59,10 @@ func TestABrokenServerStaysAsItIs(t *testing.T) {
 				out++
 			}
 		}
-		hears := kind == sendsNothingForGood || kind == goneForGood
-		talks := kind == receivesNothingForGood || kind == goneForGood
-		if (in == 2) != hears || (out == 2) != talks || outside.Up == (kind == goneForGood) ||
-			(outside.PausedUntil == events.Never) != (kind == pausedForGood) {
+		hears := kind == brokenOutgoing || kind == brokenDown
+		talks := kind == brokenIncoming || kind == brokenDown
+		if (in == 2) != hears || (out == 2) != talks || outside.Up == (kind == brokenDown) ||
+			(outside.PausedUntil == events.Never) != (kind == brokenPaused) {
 			t.Errorf("broken by %d: it is up: %v, %d can talk to it, it can talk to %d, it is paused until %d",
 				kind, outside.Up, in, out, outside.PausedUntil)
 		}
@@ -83,34 +85,34 @@ func TestASurvivingQuorumRecoversAlone(t *testing.T) {
 		for _, s := range sim.Servers[:sim.Count] {
 			if leads := sim.EstablishedLeader(); sim.Surviving != 0 && leads != nil && s.Up && sim.Survives(s) &&
 				s.IsVoter() && s.LastState.Term != leads.LastState.Term {
-				t.Errorf("seed %d: server %d of the core is in term %d at the end, its leader in term %d",
+				t.Errorf("seed %d: surviving server %d is in term %d at the end, its leader in term %d",
 					seed, s.ID, s.LastState.Term, leads.LastState.Term)
 			}
 		}
 	}
 }
 
-// fillReserve makes a server's log full of entries that it does not know to be committed,
-// as many as there is a reserve for among them.
+// fillReserve makes a server's log appear full of uncommitted entries. It sets the reserve to zero, so that the reserve
+// counts as used up.
 func fillReserve(s *cluster.Server) {
 	s.Cluster.Options.Reserve = 0
 	fillWithCommands(s)
 }
 
-// fillWithCommands makes a server's log full, but of commands.
+// fillWithCommands makes a server's log appear full of uncommitted commands, which alone justifies no exemption.
 func fillWithCommands(s *cluster.Server) {
 	installLiar(s, lyingStore{room: func(r *raft.Room) { r.Entries = 0 }})
 	s.Disk.WrittenLog.Put(s.Disk.WrittenLog.At(s.Disk.WrittenLog.Last))
 	s.Disk.WrittenLog.Base = s.LastState.Commit
 }
 
-// loseLastBody takes the body of a server's last entry.
+// loseLastBody makes a server's store report its last entry as damaged.
 func loseLastBody(s *cluster.Server) {
 	last := s.Disk.WrittenLog.Last
 	installLiar(s, lyingStore{room: func(r *raft.Room) { r.Damaged = last }})
 }
 
-func TestNoExcuseIsGivenLightly(t *testing.T) {
+func TestALivenessExemptionAppliesOnlyIfProgressIsImpossible(t *testing.T) {
 	ahead := func(s *cluster.Server) { s.Disk.WrittenLog.Put(referencelog.Entry{Term: s.LastTerm() + 1, Hash: 1}) }
 	for _, c := range []struct {
 		name    string
@@ -152,15 +154,15 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 				loseLastBody(s)
 			}
 		}, coverage.ExemptNoneElectable, true},
-		{"one lost body, and one who is ahead but whole", func(_ *Simulation, _, follower, other *cluster.Server) {
+		{"one lost body, and an intact server that is ahead", func(_ *Simulation, _, follower, other *cluster.Server) {
 			ahead(follower)
 			loseLastBody(follower)
 			ahead(other)
 		}, 0, false},
-		{"a core that decides", func(sim *Simulation, leader, follower, _ *cluster.Server) {
+		{"survivors that are a quorum", func(sim *Simulation, leader, follower, _ *cluster.Server) {
 			sim.Surviving = 1<<leader.Slot | 1<<follower.Slot
 		}, 0, false},
-		{"survivors that receive a configuration of which they are no quorum", func(sim *Simulation, leader, follower, other *cluster.Server) {
+		{"survivors that are no longer a quorum", func(sim *Simulation, leader, follower, other *cluster.Server) {
 			sim.Surviving = 1<<leader.Slot | 1<<follower.Slot
 			config := &follower.LastState.Configuration
 			config.Outgoing = config.Voters

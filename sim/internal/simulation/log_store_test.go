@@ -15,8 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// logOptions are those of a calm cluster on the log engine, with crashes and small
-// caches, so that bodies are read from disks that have nothing wrong yet.
+// logOptions returns the options for a cluster on the write-ahead log, with crashes as the only fault. The cache is
+// tiny, so that entries are read from the disk.
 func logOptions() options.Options {
 	o := calmOptions()
 	o.Store = options.LogStore
@@ -29,7 +29,7 @@ func logOptions() options.Options {
 	return o
 }
 
-// diskSwitches are the faults of a log engine's disk.
+// diskSwitches lists the faults of the disk under the write-ahead log.
 var diskSwitches = []faultSwitch{
 	{"failed syncs", func(o *options.Options) { o.FailedSyncs = 1 }, coverage.FailedSyncs},
 	{"failed writes", func(o *options.Options) { o.FailedWrites = 1 }, coverage.FailedWrites},
@@ -41,16 +41,16 @@ var diskSwitches = []faultSwitch{
 	{"garbage in sectors", func(o *options.Options) { o.GarbageSectors = true }, coverage.GarbageSectors},
 	{"misdirected writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.MisdirectedWrites},
 	{"lost writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.LostWrites},
-	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
-	{"stale reads", func(o *options.Options) {
+	{"corrupt entries", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
+	{"transient corruption", func(o *options.Options) {
 		o.EntryCorruptions = 3
 		o.TransientCorruption = 1
 	}, coverage.TransientCorruptions},
-	{"rotten headers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptHeaders},
-	{"rotten markers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptIdentityFiles},
-	{"rotten unused space", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptUnusedSpace},
+	{"corrupt headers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptHeaders},
+	{"corrupt identity files", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptIdentityFiles},
+	{"corrupt unused space", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptUnusedSpace},
 	{"headers lost in both copies", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.LostHeaders},
-	{"rotten snapshots", func(o *options.Options) {
+	{"corrupt snapshots", func(o *options.Options) {
 		o.MetadataCorruptions = 3
 		o.Compactions = 1
 	}, coverage.CorruptSnapshots},
@@ -106,7 +106,7 @@ func TestBeyondTheDamageLimitsNodesRefuseRatherThanLie(t *testing.T) {
 	}
 }
 
-func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *testing.T) {
+func TestAboutOneSeedInThreeUsesTheLogStoreAndAFewExceedTheDamageLimits(t *testing.T) {
 	logs := 0
 	beyond := 0
 	for seed := uint64(1); seed <= 3000; seed++ {
@@ -123,7 +123,7 @@ func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *te
 	}
 }
 
-// logCluster is a calm cluster on the log engine, some of whose log is durable.
+// logCluster returns a fault-free cluster on the write-ahead log that has committed entries, and one of its followers.
 func logCluster(t *testing.T) (sim *Simulation, follower *cluster.Server) {
 	t.Helper()
 	options := logOptions()
@@ -148,7 +148,8 @@ func TestAClusterWhoseDisksAreAllFullContinuesOnceThereIsSpace(t *testing.T) {
 	}
 	limit(func(l *storage.LogStore) uint64 { return l.Device.Used() })
 	sim.Until(sim.Now + 30*sim.Options.ElectionTimeout)
-	sim.Servers[0].EndProcess() // it is as badly off when it comes back
+	// The disk is still full when the server restarts.
+	sim.Servers[0].EndProcess()
 	sim.Servers[0].Disk.Crash()
 	sim.Servers[0].Start()
 	sim.Until(sim.Now + 30*sim.Options.ElectionTimeout)
@@ -161,9 +162,9 @@ func TestAClusterWhoseDisksAreAllFullContinuesOnceThereIsSpace(t *testing.T) {
 	}
 }
 
-// What the oracles must notice of a store that has lost, or made up, something. The
-// oracles' view is changed instead, which comes to the same.
-func TestTheOraclesNoticeAStoreThatIsNotWhatItSaid(t *testing.T) {
+// The checks must detect a store that has lost or invented data. Most cases change the reference log instead of the
+// store, which causes the same mismatch.
+func TestTheChecksDetectAStoreThatLosesOrInventsData(t *testing.T) {
 	for name, lie := range map[string]func(s *cluster.Server){
 		"a write that was durable is gone": func(s *cluster.Server) { s.Disk.Number++ },
 		"an entry has other bytes":         func(s *cluster.Server) { s.Disk.DurableLog.Entries[s.Disk.DurableLog.Last].Hash++ },
@@ -212,8 +213,8 @@ func TestTheDamageLimitsSpareTheLastBatchThatIsKnownToBeDurable(t *testing.T) {
 	}
 }
 
-// A log numbers its operations anew whenever it is opened.
-func TestOperationsOfOneLifeAreNotTakenForThoseOfAnother(t *testing.T) {
+// The log restarts the numbering of its disk operations whenever it is opened.
+func TestDiskOperationsBeforeARestartAreNotConfusedWithLaterOperations(t *testing.T) {
 	_, s := logCluster(t)
 	store := s.Disk.Wal
 	before := store.Layout.Syncing
@@ -267,7 +268,7 @@ func TestLogsGoOnAfterTheirDisksWereFull(t *testing.T) {
 	}
 }
 
-func TestAScrubFindsWhatHasRotted(t *testing.T) {
+func TestAScrubFindsACorruptEntry(t *testing.T) {
 	sim, s := logCluster(t)
 	for index := s.Disk.DurableLog.Base + 1; index <= s.Disk.DurableLog.Last && len(s.Disk.LostBodies) == 0; index++ {
 		if sim.faults.MayLoseBody(s, index) {

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// guardedCluster is a calm cluster on log engines whose servers keep old disks out.
+// guardedCluster returns a stable cluster on the write-ahead log whose servers check for old copies of their disks.
 func guardedCluster(t *testing.T) (sim *Simulation, leader, follower *cluster.Server) {
 	t.Helper()
 	o := calmOptions()
@@ -41,7 +41,7 @@ func TestAnOldDiskIsRefusedWhereAPeerHasHeardFromANewerOne(t *testing.T) {
 	}
 }
 
-func TestAServerWithTheDiskThatItHadIsNeverRefused(t *testing.T) {
+func TestAServerThatRestartsOnItsCurrentDiskIsNeverRefused(t *testing.T) {
 	sim, _, follower := guardedCluster(t)
 	for range 20 {
 		follower.Crash()
@@ -69,7 +69,7 @@ func TestAnOldDiskThatNoPeerRemembersGoesUndetected(t *testing.T) {
 	}
 }
 
-func TestTheOraclesNoticeAnOldDiskThatIsBelieved(t *testing.T) {
+func TestTheChecksDetectAServerThatRunsOnAnOldDisk(t *testing.T) {
 	sim, _, follower := guardedCluster(t)
 	image := follower.CopyDisk()
 	sim.pass(10)
@@ -82,7 +82,7 @@ func TestTheOraclesNoticeAnOldDiskThatIsBelieved(t *testing.T) {
 	}
 }
 
-func TestOldDisksAndServersLostForGoodBreakNothing(t *testing.T) {
+func TestOldDisksAndPermanentFailuresViolateNoInvariant(t *testing.T) {
 	skipShort(t)
 	calm := calmOptions()
 	calm.Store = options.LogStore

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-func TestEveryRuleThatCanFailIsListedAndNoOther(t *testing.T) {
+func TestExactlyTheInvariantsThatCanFailAreListed(t *testing.T) {
 	unseen := map[string]bool{}
 	for rule := range rules.Classes {
 		unseen[rule] = true
@@ -53,31 +53,32 @@ func TestEveryRuleThatCanFailIsListedAndNoOther(t *testing.T) {
 	}
 }
 
-func TestWhereOnlyOutcomesCountInvariantsMayBeBroken(t *testing.T) {
+func TestBlackBoxModeReportsOnlyViolationsThatUsersCanSee(t *testing.T) {
 	for _, v := range violations {
 		t.Run(v.name, func(t *testing.T) {
 			sim, leader, follower := steady(t)
 			sim.Options.BlackBoxOnly = true
 			func() {
-				defer func() { _ = recover() }() // what is made to believe it broke may well panic
+				// The faked violation may also cause a panic.
+				defer func() { _ = recover() }()
 				v.violate(sim, leader, follower)
 			}()
 			f := sim.Failure
 			want := ""
 			switch {
-			case v.name == "a state machine of its own": // which clients were told of
+			case v.name == "a state machine that diverges": // Clients have seen the correct state, so they can notice.
 				want = "durability"
 			case rules.Classes[v.rule] != rules.Invariant:
 				want = v.rule
 			}
 			if (want == "" && f != nil) || (want != "" && (f == nil || f.Rule != want)) {
-				t.Errorf("%q was to be noticed, but what was is %v", want, f)
+				t.Errorf("want a violation of %q, got %v", want, f)
 			}
 		})
 	}
 }
 
-func TestWhereOnlyOutcomesCountAnAssertionEndsAProcessThatStartsAgain(t *testing.T) {
+func TestBlackBoxModeRestartsAServerAfterAFailedAssertion(t *testing.T) {
 	sim, _, follower := steady(t)
 	sim.Options.BlackBoxOnly = true
 	boot := follower.Boot
@@ -94,7 +95,7 @@ func TestWhereOnlyOutcomesCountAnAssertionEndsAProcessThatStartsAgain(t *testing
 	}
 }
 
-func TestRunsOfACorrectCoreHoldWhereOnlyOutcomesCount(t *testing.T) {
+func TestACorrectCorePassesInBlackBoxMode(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 40; seed++ {
 		options := options.FromSeed(seed, 0)

@@ -24,7 +24,7 @@ func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 	}
 }
 
-func TestEveryStepIsExplained(t *testing.T) {
+func TestEveryStepRefinesTheSpecification(t *testing.T) {
 	skipShort(t)
 	sum := slow.Pick(specSweep, func() *keptSweep { return sweepWith(200, followSpec) })()
 	if sum.First != nil {
@@ -32,9 +32,8 @@ func TestEveryStepIsExplained(t *testing.T) {
 	}
 }
 
-// unexplainable are things that the specification does not allow, each with the
-// action that is not enabled or is missing. They begin from a steady cluster that
-// is followed with the specification.
+// unexplainable lists steps that the specification does not allow, each with the action that the failure message must
+// name. Each function starts from a steady cluster that is checked against the specification.
 var unexplainable = []struct {
 	name, action string
 	happens      func(r *invariants.Refinement, leader, follower *cluster.Server)
@@ -64,7 +63,7 @@ var unexplainable = []struct {
 	{"a vote request of no candidate", "RequestVote", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Sent(follower, &raft.Message{Kind: raft.Vote, To: leader.Member, Term: follower.LastState.Term})
 	}},
-	{"entries that the leader has not", "AppendEntries", func(r *invariants.Refinement, leader, follower *cluster.Server) {
+	{"entries that the leader lacks", "AppendEntries", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Sent(leader,
 			&raft.Message{
 				Kind:  raft.Append,
@@ -105,7 +104,7 @@ var unexplainable = []struct {
 		server := refinement.Server{Member: leader.Member, Number: invariants.SpecServer(leader)}
 		r.Reported(server, seen.Commit, seen.Term, raft.Superseded)
 	}},
-	{"an acknowledgement of what was not taken in", "SendAcknowledgement", func(r *invariants.Refinement, leader, follower *cluster.Server) {
+	{"an acknowledgement of a missing entry", "SendAcknowledgement", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Sent(follower,
 			&raft.Message{
 				Kind: raft.AppendReply, To: leader.Member, Term: follower.LastState.Term, Index: follower.LastState.Last + 1,
@@ -135,10 +134,10 @@ var unexplainable = []struct {
 			Index: leader.LastState.Last + 1,
 		}), &raft.Effects{})
 	}},
-	{"an entry written by a follower of its own accord", "ClientRequest", func(r *invariants.Refinement, _, follower *cluster.Server) {
+	{"an entry that a follower invents", "ClientRequest", func(r *invariants.Refinement, _, follower *cluster.Server) {
 		r.Wrote(follower, &raft.Entry{Index: follower.LastState.Last + 1, Term: follower.LastState.Term}, 1)
 	}},
-	{"a configuration written by a follower of its own accord", "ChangeConfiguration", func(r *invariants.Refinement, _, follower *cluster.Server) {
+	{"a configuration that a follower invents", "ChangeConfiguration", func(r *invariants.Refinement, _, follower *cluster.Server) {
 		r.Wrote(follower, &raft.Entry{
 			Index:         follower.LastState.Last + 1,
 			Term:          follower.LastState.Term,
@@ -188,7 +187,7 @@ var unexplainable = []struct {
 	}},
 }
 
-// reincarnate makes the specification take the server for one that has just joined.
+// reincarnate makes the specification treat a server as a new server with an empty disk.
 func reincarnate(r *invariants.Refinement, s *cluster.Server) {
 	s.Incarnation = 40
 	r.State.Restart(invariants.SpecServer(s), 0)
@@ -202,7 +201,7 @@ func sending(m raft.Message) *raft.Effects {
 	return out
 }
 
-// readByLease tells the checker that a leader has allowed a read by its lease.
+// readByLease tells the checker that a leader has accepted a lease read.
 func readByLease(r *invariants.Refinement, leader *cluster.Server) {
 	point := raft.ReadPoint{Mode: raft.Lease, Term: leader.LastState.Term, Index: leader.LastState.Commit}
 	r.Stepped(leader, &raft.Input{Kind: raft.Read, Mode: raft.Lease}, &raft.Effects{Point: point})
@@ -216,7 +215,8 @@ func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
 		if s == leader {
 			continue
 		}
-		// The leader has sent no such message, so the specification does not exempt this election from promises.
+		// The leader never sent this TimeoutNow, so the specification treats the election as an ordinary election,
+		// which can begin only after the lease has expired.
 		order := received(raft.Message{
 			Kind: raft.TimeoutNow, Cluster: cluster.ClusterNumber, From: leader.Member, To: s.Member, Term: s.LastState.Term,
 		})
@@ -235,13 +235,13 @@ func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
 	}
 }
 
-func TestWhatTheSpecificationDoesNotAllowIsNoticed(t *testing.T) {
+func TestStepsThatTheSpecificationForbidsAreDetected(t *testing.T) {
 	for _, u := range unexplainable {
 		t.Run(u.name, func(t *testing.T) {
 			sim, leader, follower := steadyWithSpec(t)
 			u.happens(sim.Invariants.Refinement, leader, follower)
 			if f := sim.Failure; f == nil || f.Rule != "refinement" || !strings.Contains(f.What, u.action) {
-				t.Errorf("%s was to be missing, but what was noticed is %v", u.action, f)
+				t.Errorf("want a refinement failure that names %s, got %v", u.action, f)
 			}
 		})
 	}

@@ -6,10 +6,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// Seeds that once found something, in the core or in what checks it, with what it was. The decisions a
-// seed stands for change with the code, so each finding has a test of its own too
-// where one could be written; these cost nothing and keep the list.
-func TestWhatTheSimulatorFoundStaysFixed(t *testing.T) {
+// Each of these seeds exposed a bug in the core or in a check, which the table describes. The run that a seed produces
+// changes with the code, so most of these bugs also have a dedicated test. Running the seeds is still cheap.
+func TestSeedsThatExposedBugsPass(t *testing.T) {
 	skipShort(t)
 	for _, found := range []struct {
 		seed  uint64

@@ -11,22 +11,22 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A ReplayOptions sets where a replay stops and what it reports.
+// ReplayOptions set where a replay stops and what it reports.
 type ReplayOptions struct {
-	// UntilTime stops before the first event after that true time, in nanoseconds. UntilEvent
-	// stops after that many events. Zero means no limit.
+	// UntilTime stops the replay before the first event after that virtual time, in nanoseconds. UntilEvent stops the
+	// replay after that many events. Zero means no limit.
 	UntilTime  uint64
 	UntilEvent uint64
 	// Tell, if not nil, is called with every event. An event is valid only during that call.
 	Tell func(*trace.Event)
-	// Journal, if it is not nil, gives each server a journal to write, or nil.
+	// Journal, if not nil, returns the journal in which a server records its inputs, or nil for no journal.
 	Journal func(raft.ID) *trace.Journal
 }
 
 // Replayed is the result of replaying a recording.
 type Replayed struct {
 	Result
-	Halted  bool // before its end, as asked for
+	Halted  bool // the replay stopped at UntilTime or UntilEvent
 	Servers []ReplayedServer
 }
 
@@ -34,7 +34,7 @@ type Replayed struct {
 type ReplayedServer struct {
 	ID    raft.ID
 	Up    bool
-	State trace.State // of a server that is up
+	State trace.State // zero if the server is down
 }
 
 // Replay runs a recording again. An invalid recording is an error, not a panic.
@@ -53,7 +53,7 @@ func Replay(t *trace.Tape, p ReplayOptions) (replayed *Replayed, err error) {
 	defer func() {
 		if broken := recover(); broken != nil {
 			replayed = nil
-			err = fmt.Errorf("no run can be made of the tape's options: %v", broken)
+			err = fmt.Errorf("the recording's options are not valid for a run: %v", broken)
 		}
 	}()
 	replayed = &Replayed{}
@@ -70,13 +70,12 @@ func Replay(t *trace.Tape, p ReplayOptions) (replayed *Replayed, err error) {
 	return replayed, nil
 }
 
-// Perform runs a list of actions, such as Shrink has found, with the given options.
+// Perform runs a list of actions, such as the result of shrinking a failure, with the given options.
 func Perform(options options.Options, actions []trace.Action) Result {
 	return new(Simulation).RunActions(0, &options, actions)
 }
 
-// Heading is the first line of a trace of a recording; the tool is the version of the
-// program that writes it.
+// Heading returns the first line of a recording's trace. tool is the version of the binary that writes the trace.
 func Heading(t *trace.Tape, tool string) trace.Heading {
 	h := trace.Heading{Core: raft.Fingerprint, Tool: tool, Seed: t.Seed}
 	if o, err := options.Parse(t.Options); err == nil {
@@ -86,7 +85,7 @@ func Heading(t *trace.Tape, tool string) trace.Heading {
 	return h
 }
 
-// RunActions is like Perform, and returns a result.
+// RunActions is like [Simulation.Perform], but returns the run's result.
 func (s *Simulation) RunActions(seed uint64, o *options.Options, actions []trace.Action) Result {
 	s.Perform(o, actions)
 	hash := s.Hash
@@ -97,7 +96,7 @@ func (s *Simulation) RunActions(seed uint64, o *options.Options, actions []trace
 	return r
 }
 
-// replayedServers are the servers as they are now.
+// replayedServers returns the current state of every server.
 func (s *Simulation) replayedServers() []ReplayedServer {
 	var all []ReplayedServer
 	for _, server := range s.Servers[:s.Count] {
@@ -110,13 +109,14 @@ func (s *Simulation) replayedServers() []ReplayedServer {
 	return all
 }
 
-// A stopReplay ends a replay before its end.
+// A stopReplay stops a replay at the limit in its options.
 type stopReplay struct {
 	ReplayOptions
 	over bool
 }
 
-// reached ends the run at its limit. It sets a failure, because that stops every loop.
+// reached reports whether the replay has reached its limit, given the time of the next event. If so, it sets a
+// placeholder failure, because every loop of a run stops at a failure.
 func (r *stopReplay) reached(sim *Simulation, next uint64) bool {
 	if (r.UntilEvent > 0 && sim.Events >= r.UntilEvent) || (r.UntilTime > 0 && next > r.UntilTime) {
 		r.over = true

@@ -36,7 +36,7 @@ func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {
 	}
 }
 
-func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
+func TestAReplayRejectsInvalidOptions(t *testing.T) {
 	o := options.FromSeed(1, 3)
 	whole := func(more ...trace.Option) *trace.Tape { return &trace.Tape{Options: append(o.Listed(), more...)} }
 	if _, err := options.Parse(whole().Options); err != nil {
@@ -63,7 +63,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 }
 
-// journalFor gives one server a journal.
+// journalFor returns a value for ReplayOptions.Journal that gives a journal only to the server with the given ID.
 func journalFor(id raft.ID, j *trace.Journal) func(raft.ID) *trace.Journal {
 	return func(of raft.ID) *trace.Journal {
 		if of == id {
@@ -84,7 +84,7 @@ func tapeOf(sim *Simulation, seed uint64) *trace.Tape {
 	return &tape
 }
 
-func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
+func TestReplayingAJournalReproducesTheNodesState(t *testing.T) {
 	for _, seed := range []uint64{1, 2, 6} {
 		var sim Simulation
 		tape := tapeOf(&sim, seed)
@@ -107,7 +107,7 @@ func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
 	}
 }
 
-func TestTheJournalsOfServersThatRestartTellOfEveryLife(t *testing.T) {
+func TestJournalsRecordEveryRestart(t *testing.T) {
 	create, finish := journaltest.Files(t)
 	lives := map[uint32]int{}
 	_, err := Replay(tapeOf(&Simulation{}, 1), ReplayOptions{

@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// rulesInSource are the rules that the source says can be broken.
+// rulesInSource returns the names of the invariants that the simulator's source code can report as violated.
 func rulesInSource(t *testing.T) map[string]bool {
 	t.Helper()
 	files, err := filepath.Glob("../*/*.go")

@@ -18,14 +18,14 @@ import (
 type Result struct {
 	Seed      uint64
 	Options   options.Released
-	Failure   *rules.Failure // nil if all rules held
-	Hash      uint64         // of everything that happened
-	Messages  uint64         // delivered to a node
+	Failure   *rules.Failure // nil if all invariants held
+	Hash      uint64         // a hash of everything that happened
+	Messages  uint64         // the number of messages delivered to nodes
 	Events    uint64
-	Simulated uint64 // nanoseconds of true time
-	Searches  uint64 // linearizability searches
-	Undecided uint64 // searches that exceeded their limit
-	Scans     uint64 // of all stores
+	Simulated uint64 // the virtual time that passed, in nanoseconds
+	Searches  uint64 // the number of linearizability searches
+	Undecided uint64 // the number of searches that were abandoned at their limit
+	Scans     uint64 // the number of times that all stores were scanned
 	Coverage  coverage.Counts
 
 	rare          [coverage.RareEventsMax]uint64
@@ -35,7 +35,7 @@ type Result struct {
 	states        []uint64
 }
 
-// Run runs one seed with the given options, usually those of [FromSeed].
+// Run runs one seed with the given options, usually those of [options.FromSeed].
 func Run(seed uint64, options options.Options) Result {
 	var sim Simulation
 	return sim.Run(seed, &options, decisions.Random(seed))
@@ -47,7 +47,7 @@ func (s *Simulation) Run(seed uint64, options *options.Options, source decisions
 	return s.finish(seed, options)
 }
 
-// finish runs what reset has prepared.
+// finish runs a simulation that Reset has prepared, and returns the result.
 func (s *Simulation) finish(seed uint64, options *options.Options) Result {
 	s.runPhases()
 	r := s.result()
@@ -71,8 +71,8 @@ func (s *Simulation) result() Result {
 	}
 }
 
-// runPhases runs from bootstrap to the last check. Nothing that a broken core does may end more
-// than this run.
+// runPhases runs from bootstrap to the last check. It recovers from panics, so that a bug in the core fails only this
+// run and not the whole sweep.
 func (s *Simulation) runPhases() {
 	defer s.RecoverPanic()
 	s.Evaluated[rules.AtRun]++
@@ -97,7 +97,8 @@ func (s *Simulation) runPhases() {
 	}
 }
 
-// Replay is the command that runs a seed again.
+// Replay returns the shell command that runs the result's seed again. nodes is the value of --nodes, or 0 to omit the
+// flag.
 func (r *Result) Replay(nodes int) string {
 	command := fmt.Sprintf("go run ./cmd/driftless sim --seeds %d-%d", r.Seed, r.Seed)
 	if nodes != 0 {
@@ -121,7 +122,7 @@ func (r *Result) Replay(nodes int) string {
 	return command + " --verbose"
 }
 
-// status shows all servers, for a failure's sentence.
+// status describes all servers and waiting requests, for a failure message.
 func (s *Simulation) status() string {
 	var b strings.Builder
 	for i := range s.Count {
@@ -155,7 +156,7 @@ func (s *Simulation) status() string {
 	return b.String()
 }
 
-// Tape is a recording of the run, without what happens in it.
+// Tape returns a recording with the run's seed, options and outcome, but without its choices or actions.
 func (r *Result) Tape() trace.Tape {
 	t := trace.Tape{Core: raft.Fingerprint, Seed: r.Seed, Options: options.Internal(&r.Options).Listed(), Hash: r.Hash}
 	if r.Failure != nil {

@@ -52,13 +52,13 @@ func (s *lyingStore) Chunk(offset uint64, length uint32) []byte {
 	return chunk
 }
 
-// installLiar has a server's store say something else.
+// installLiar wraps a server's store in a lyingStore.
 func installLiar(s *cluster.Server, l lyingStore) {
 	l.Storage = s.Disk.Storage
 	s.Disk.Storage = &l
 }
 
-// misstatements are what a scan must see, by the rule that says so.
+// misstatements lists false store contents, each with the invariant by which a scan must detect it.
 var misstatements = []struct {
 	name, rule string
 	corrupt    func(sim *Simulation, leader, follower *cluster.Server)
@@ -109,9 +109,10 @@ var misstatements = []struct {
 		}
 	}},
 	{"a leader without a committed entry", "scan-leader-completeness", func(_ *Simulation, leader, _ *cluster.Server) {
-		installLiar(leader, lyingStore{entry: func(e *raft.Entry) { e.Term-- }}) // it is not the first server, who is asked what is committed
+		// The leader is not the first server, so the scan takes the committed entry from a follower.
+		installLiar(leader, lyingStore{entry: func(e *raft.Entry) { e.Term-- }})
 	}},
-	{"a state that its log does not make", "scan-state-machine", func(_ *Simulation, _, follower *cluster.Server) {
+	{"a state that does not follow from the log", "scan-state-machine", func(_ *Simulation, _, follower *cluster.Server) {
 		var command [register.CommandBytes]byte
 		follower.Machine.Registers.Apply(0, command[:register.PutWrite(command[:], 3, 1<<40)])
 	}},
@@ -121,7 +122,8 @@ var misstatements = []struct {
 	}},
 	{"a snapshot of another state", "scan-state-machine", func(_ *Simulation, _, follower *cluster.Server) {
 		follower.TakeSnapshot()
-		installLiar(follower, lyingStore{chunk: func(b []byte) { b[8]++ }}) // the hash of all that was applied
+		// Byte 8 is part of the hash of all applied entries.
+		installLiar(follower, lyingStore{chunk: func(b []byte) { b[8]++ }})
 	}},
 	{"two snapshots of one index", "scan-snapshot", func(_ *Simulation, leader, follower *cluster.Server) {
 		leader.TakeSnapshot()
@@ -134,12 +136,12 @@ var misstatements = []struct {
 	{"a configuration that is not in the log", "scan-configuration", func(_ *Simulation, _, follower *cluster.Server) {
 		installLiar(follower, lyingStore{stored: func(s *raft.Stored) { s.Snapshot.Configuration.Voters &^= 1 }})
 	}},
-	{"room that is taken", "scan-room", func(_ *Simulation, _, follower *cluster.Server) {
+	{"more free space than exists", "scan-room", func(_ *Simulation, _, follower *cluster.Server) {
 		installLiar(follower, lyingStore{room: func(r *raft.Room) { r.Entries += 1000 }})
 	}},
 }
 
-// scanAll scans the cluster and builds every state machine anew.
+// scanAll scans all stores and rebuilds every state machine.
 func scanAll(sim *Simulation) {
 	sim.scan.Run(&sim.Cluster)
 	for i := range sim.Count {
@@ -147,7 +149,7 @@ func scanAll(sim *Simulation) {
 	}
 }
 
-func TestAScanSeesWhatTheOtherOraclesDoNotLookAt(t *testing.T) {
+func TestAScanDetectsFalseStoreContents(t *testing.T) {
 	for _, c := range misstatements {
 		t.Run(c.name, func(t *testing.T) {
 			sim, leader, follower := steady(t)
@@ -158,7 +160,7 @@ func TestAScanSeesWhatTheOtherOraclesDoNotLookAt(t *testing.T) {
 			}
 			c.corrupt(sim, leader, follower)
 			if scanAll(sim); sim.Failure == nil || sim.Failure.Rule != c.rule {
-				t.Errorf("%s was to be noticed, but what was is %v", c.rule, sim.Failure)
+				t.Errorf("want a violation of %s, got %v", c.rule, sim.Failure)
 			}
 		})
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// sharedSeeds is the last seed of the sweeps that several tests look at. Each of them runs once.
+// sharedSeeds is the last seed of the sweeps that several tests share. Each shared sweep runs only once.
 const sharedSeeds = 40
 
 var (
-	// plainSweep has the options that its seeds draw, and four processors.
+	// plainSweep runs the seeds with their own options, on four CPUs.
 	plainSweep = sync.OnceValue(func() *keptSweep {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 		return sweepWith(sharedSeeds, unchanged)
@@ -30,7 +30,7 @@ type keptSweep struct {
 	results []Result
 }
 
-// sweepWith runs the seeds from 1 with a change to the options that they draw.
+// sweepWith runs the seeds from 1 to last, and applies change to each seed's options.
 func sweepWith(last uint64, change func(*options.Options)) *keptSweep {
 	var kept keptSweep
 	kept.Summary = Sweep(context.Background(), 1, last, func(seed uint64) options.Options {

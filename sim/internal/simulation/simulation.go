@@ -1,5 +1,5 @@
-// Package simulation runs a cluster from bootstrap to the last check: first with faults, then
-// healed, when it must recover. It records runs and replays them.
+// Package simulation holds the simulator's event loop. A run bootstraps a cluster, injects faults, and then ends the
+// faults and checks that the cluster recovers. The package also records runs and replays them.
 package simulation
 
 import (
@@ -12,9 +12,10 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/workload"
 )
 
+// eventsMax limits the events at one instant of virtual time. More events indicate a busy loop.
 const eventsMax = 100_000
 
-// A Simulation holds the parts of one run. Its memory is reused for the next.
+// A Simulation holds the parts of one run. It can be reused for another run, which saves allocations.
 type Simulation struct {
 	cluster.Cluster
 	Invariants invariants.Checker
@@ -23,11 +24,11 @@ type Simulation struct {
 	scan       invariants.StoreScan
 	samples    abstractStates
 
-	Recorder *Recorder     // or nil
-	halt     *stopReplay   // or nil
-	replay   *actionReplay // or nil
-	Sent     []uint64      // messages sent after each action replayed
-	instant  uint64        // events before the present instant
+	Recorder *Recorder     // records the run as actions, if not nil
+	halt     *stopReplay   // stops a replay early, if not nil
+	replay   *actionReplay // set while a list of actions is replayed
+	Sent     []uint64      // the total number of messages sent, after each replayed action
+	instant  uint64        // the value of Events when virtual time last advanced
 }
 
 // Reset prepares a run.
@@ -42,7 +43,7 @@ func (s *Simulation) Reset(o *options.Options, source decisions.Source) {
 	s.Cluster.Reset(&s.Invariants, &s.Workload)
 }
 
-// begin bootstraps the cluster and starts clients, operators and faults.
+// begin bootstraps the cluster, and schedules the first events of the clients, the operator and the faults.
 func (s *Simulation) begin() {
 	defer s.RecoverPanic()
 	s.Bootstrap()

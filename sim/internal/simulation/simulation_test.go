@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -13,8 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// expand gives seeds their options, and follows a quarter of them with the
-// specification.
+// expand returns a function that derives options from a seed, and checks every fourth seed against the specification.
 func expand(nodes int) func(uint64) options.Options {
 	return func(seed uint64) options.Options {
 		o := options.FromSeed(seed, nodes)
@@ -23,8 +23,8 @@ func expand(nodes int) func(uint64) options.Options {
 	}
 }
 
-// skipShort leaves a test out of short runs, which are the race detector's: a simulated
-// cluster has no goroutines, and takes it fifteen times as long. Sweeps have, and stay.
+// skipShort skips a test in short mode, which the race detector's runs use. A simulated cluster has no goroutines, so
+// the detector would only make the test fifteen times slower. Some tests of sweeps, which do use goroutines, still run.
 func skipShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -32,7 +32,8 @@ func skipShort(t *testing.T) {
 	}
 }
 
-// A sweep uses one Simulation for many seeds, and Run a new one.
+// A sweep reuses one Simulation for many seeds, while Run creates a new Simulation. Equal hashes show that no state
+// leaks from one run to the next.
 func TestTheSameSeedGivesTheSameHash(t *testing.T) {
 	skipShort(t)
 	for _, first := range plainSweep().results[:20] {
@@ -50,7 +51,8 @@ func TestDifferentSeedsGiveDifferentHashes(t *testing.T) {
 	}
 }
 
-// The other tests already compare the shared seeds on four processors and on this machine's number of them.
+// This test uses its own seeds, because other tests already compare the shared seeds on four CPUs and on this
+// computer's number of CPUs.
 func TestTheHashOfASweepDoesNotDependOnTheNumberOfProcessors(t *testing.T) {
 	const first, last = sharedSeeds + 1, sharedSeeds + 20
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -77,7 +79,7 @@ func TestARecordedTapeReplaysToTheSameHash(t *testing.T) {
 	}
 }
 
-func TestATapeThatHasRunOutCalmsTheRunDown(t *testing.T) {
+func TestARunWithAnEmptyRecordingPasses(t *testing.T) {
 	options := options.FromSeed(3, 3)
 	if r := new(Simulation).Run(3, &options, decisions.Recorded(nil)); r.Failure != nil {
 		t.Errorf("a run of nothing but quiet choices broke %s: %s", r.Failure.Rule, r.Failure.What)
@@ -96,20 +98,23 @@ func TestAllRulesHoldWithEveryNumberOfNodes(t *testing.T) {
 	}
 }
 
-func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
+func TestASweepReachesEveryCommonCoverageCounter(t *testing.T) {
 	slow.Test(t)
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 300, expand(0), nil)
+	// These counters need hundreds or thousands of seeds.
+	rare := []int{
+		coverage.ExemptFullLogs, coverage.ExemptNoneElectable, coverage.ExemptQuorumReplaced, coverage.NoSurvivingQuorum,
+		coverage.BrokenLeases, coverage.SnapshotsGivenUp, coverage.InstallsKeepingLog,
+	}
 	for i, count := range sum.Coverage {
-		if count == 0 && i != coverage.ExemptFullLogs && i != coverage.ExemptNoneElectable &&
-			i != coverage.ExemptQuorumReplaced && i != coverage.NoSurvivingQuorum && i != coverage.BrokenLeases &&
-			i != coverage.SnapshotsGivenUp && i != coverage.InstallsKeepingLog { // which take hundreds or thousands of seeds
+		if count == 0 && !slices.Contains(rare, i) {
 			t.Errorf("in 300 seeds there were no %s", coverage.Names[i])
 		}
 	}
 }
 
-func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
+func TestCheckingHistoriesChangesNothingElse(t *testing.T) {
 	judged := plainSweep()
 	left := sweepWith(sharedSeeds, func(o *options.Options) { o.CheckHistories = false })
 	if judged.Hash != left.Hash || left.Searches != 0 || judged.Searches == 0 {
@@ -117,7 +122,7 @@ func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
 	}
 }
 
-func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
+func TestNoLinearizabilitySearchIsAbandoned(t *testing.T) {
 	skipShort(t)
 	sum := slow.Pick(plainSweep, func() *keptSweep { return sweepWith(300, unchanged) })()
 	if sum.Undecided != 0 || sum.Searches < sum.Seeds {
@@ -125,7 +130,7 @@ func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
 	}
 }
 
-func TestATraceTellsTheSameRun(t *testing.T) {
+func TestTracingDoesNotChangeTheRun(t *testing.T) {
 	told := 0
 	options := options.FromSeed(4, 3)
 	tell := func(e *trace.Event) { told += len(e.String()) }

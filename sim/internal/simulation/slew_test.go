@@ -9,13 +9,14 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// slewedOptions have the leader cut off with a slow clock, while those of its voters are fast.
+// slewedOptions returns options that cut off the leader and slow its clock, while the voters' clocks run fast.
 func slewedOptions(slewPPM, toldPPM uint32) options.Options {
 	o := calmOptions()
 	o.ClockSlewPPM = slewPPM
 	o.ClockErrorPPM = toldPPM
 	o.ClockDrifts = 1
-	o.Heartbeat = o.ElectionTimeout / 20 // the shorter it is, the sooner after the end of a lease do elections begin
+	// With a short heartbeat interval, elections begin soon after a lease ends.
+	o.Heartbeat = o.ElectionTimeout / 20
 	o.DelayMin = o.DelayMin / 10
 	o.DelayMax = o.DelayMax / 10
 	o.Clients = 24
@@ -27,7 +28,7 @@ func slewedOptions(slewPPM, toldPPM uint32) options.Options {
 	return o
 }
 
-// firstBrokenRule returns the first rule that one of 100 seeds breaks, or "".
+// firstBrokenRule runs 100 seeds, and returns the name of the first violated invariant, or an empty string.
 func firstBrokenRule(t *testing.T, o *options.Options) string {
 	t.Helper()
 	for seed := uint64(1); seed <= 100; seed++ {

@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// Seeds delay most messages by at most a tenth of an election timeout. Here a typical round trip takes from a quarter to a
-// whole one.
+// Ordinary seeds delay most messages by at most a tenth of an election timeout. In this test, a typical round trip
+// takes between a quarter of an election timeout and a whole election timeout.
 func TestAllRulesHoldWhenEveryMessageTakesLong(t *testing.T) {
 	skipShort(t)
 	slow := func(seed uint64) options.Options {

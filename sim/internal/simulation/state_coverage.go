@@ -12,26 +12,28 @@ const (
 	statesMax = 1 << 24
 )
 
-// A StateCoverage is the set of abstract states that runs have reached: the roles, and the relative
-// order of terms and logs, ignoring absolute numbers and server IDs. While it grows, runs still
-// cover new ground. It belongs to one goroutine; the zero value is empty.
+// A StateCoverage is the set of abstract states that runs have reached. An abstract state consists of the servers'
+// roles and the relative order of their terms and logs, ignoring absolute numbers and server IDs. As long as the set
+// grows, further seeds still test new situations.
+//
+// The zero value is an empty set. A StateCoverage is not safe for concurrent use.
 type StateCoverage struct {
-	slots []uint64 // open addressing; zero is a free one
+	slots []uint64 // a hash table with open addressing, in which 0 marks a free slot
 	count int
 	full  bool
 }
 
-// Add adds the states of a run whose options ask for States.
+// Add adds the abstract states of a run. A run collects them only if the option States is set.
 func (c *StateCoverage) Add(r *Result) {
 	for _, state := range r.states {
 		c.put(state)
 	}
 }
 
-// States is how many there are.
+// States returns the number of distinct states in the set.
 func (c *StateCoverage) States() int { return c.count }
 
-// Full reports whether there were more than it keeps.
+// Full reports whether the set has reached its memory limit, and has dropped states.
 func (c *StateCoverage) Full() bool { return c.full }
 
 func (c *StateCoverage) put(state uint64) {
@@ -66,11 +68,10 @@ func (c *StateCoverage) grow() {
 	}
 }
 
-// recentStates is how many of the latest states a run remembers, so that it does
-// not list them again and again.
+// recentStates is the size of a run's cache of recent states, which keeps most duplicates out of the run's list.
 const recentStates = 1 << 10
 
-// abstractStates are the abstract states of one run.
+// abstractStates collects the hashes of the abstract states that one run goes through.
 type abstractStates struct {
 	listed []uint64
 	recent [recentStates]uint64
@@ -81,7 +82,7 @@ func (a *abstractStates) reset() {
 	a.recent = [recentStates]uint64{}
 }
 
-// take lists the present state, unless it was listed lately.
+// take adds the current state to the list, unless the state is in the cache of recent states.
 func (a *abstractStates) take(sim *Simulation) {
 	state := sim.abstractStateHash()
 	if place := &a.recent[state%recentStates]; *place != state {
@@ -90,9 +91,8 @@ func (a *abstractStates) take(sim *Simulation) {
 	}
 }
 
-// abstractStateHash is the present state, folded: a sum over the servers, so that their order
-// does not matter, of each one's role and how its term and its log stand to the
-// others'.
+// abstractStateHash returns a hash of the current abstract state, which is never 0. It adds up the servers' hashes, so
+// that the order of the servers does not matter.
 func (s *Simulation) abstractStateHash() uint64 {
 	sum := uint64(1)
 	for _, server := range s.Servers[:s.Count] {
@@ -101,8 +101,11 @@ func (s *Simulation) abstractStateHash() uint64 {
 	return max(sum, 1)
 }
 
+// abstractServer hashes a server's role, the rank of its term and log among all servers, and a few flags.
 func (s *Simulation) abstractServer(server *cluster.Server, all []*cluster.Server) uint64 {
-	var terms, logs, lasts uint64 // how many servers' are lower
+	// These count the servers with a lower term, with a lower last log term, and with the same last log term but a
+	// shorter log.
+	var terms, logs, lasts uint64
 	mine := server.LastTerm()
 	for _, other := range all {
 		if other.LastState.Term < server.LastState.Term {

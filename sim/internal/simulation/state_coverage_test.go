@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-func TestASurveyCountsEachStateOnce(t *testing.T) {
+func TestStateCoverageCountsEachStateOnce(t *testing.T) {
 	var s StateCoverage
 	for range 2 {
 		for state := range uint64(10_000) {
@@ -21,7 +21,7 @@ func TestASurveyCountsEachStateOnce(t *testing.T) {
 	}
 }
 
-func TestASurveyThatIsFullSaysSo(t *testing.T) {
+func TestStateCoverageReportsWhenItIsFull(t *testing.T) {
 	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it takes 128 MiB: go test without -short")
@@ -52,7 +52,7 @@ func TestAnAbstractStateDoesNotDependOnNamesOrNumbers(t *testing.T) {
 	}
 }
 
-func TestTheSurveyOfASweepIsTheSameAgain(t *testing.T) {
+func TestTheStateCoverageOfASweepIsReproducible(t *testing.T) {
 	var surveys [2]StateCoverage
 	for i := range surveys {
 		expand := func(seed uint64) options.Options {

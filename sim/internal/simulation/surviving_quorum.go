@@ -8,8 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// chooseSurvivors chooses a surviving quorum at random: all intact servers, less some of them.
-// It returns zero if there is none, because too much is broken.
+// chooseSurvivors chooses a random surviving quorum. It starts with all members whose storage is good enough, and
+// removes random servers as long as the rest remain a quorum. It returns zero if too much is broken to form such a
+// quorum.
 func (s *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	var chosen cluster.SurvivingQuorum
 	for _, server := range s.Servers[:s.Count] {
@@ -30,7 +31,7 @@ func (s *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	return chosen
 }
 
-// canRepair reports whether a set of servers has a copy of every body that one of them has lost.
+// canRepair reports whether every damaged entry in a set of servers has an intact copy within the set.
 func (s *Simulation) canRepair(set cluster.SurvivingQuorum) bool {
 	for _, server := range s.Servers[:s.Count] {
 		for _, index := range server.Disk.LostBodies {
@@ -44,7 +45,7 @@ func (s *Simulation) canRepair(set cluster.SurvivingQuorum) bool {
 	return true
 }
 
-// isMember reports whether some server's configuration has a server as a member.
+// isMember reports whether the server is a member of any server's configuration.
 func (s *Simulation) isMember(server *cluster.Server) bool {
 	for _, other := range s.Servers[:s.Count] {
 		if other.LastState.Configuration.Find(server.Member) != 0 {
@@ -54,23 +55,24 @@ func (s *Simulation) isMember(server *cluster.Server) bool {
 	return false
 }
 
-// What is wrong for good with a server outside the surviving quorum.
+// These are the ways in which a server outside the surviving quorum stays broken.
 const (
-	goneForGood = iota
-	pausedForGood
-	isolatedForGood
-	receivesNothingForGood // it talks, and hears nothing of the quorum
-	sendsNothingForGood    // it hears the quorum, which does not hear it
-	hungForGood            // its disk never completes a write
+	brokenDown = iota
+	brokenPaused
+	brokenIsolated
+	brokenIncoming // it can send to the quorum, but receives nothing from the quorum
+	brokenOutgoing // it receives from the quorum, but can't send to the quorum
+	brokenDisk     // its disk never completes a write
 	brokenKinds
 )
 
-// healOnly ends all faults within the surviving quorum, and leaves the other servers broken for
-// good, each in a way that keeps it from leading.
+// healOnly ends all faults within the surviving quorum. It breaks every other server permanently, in a way that keeps
+// that server from leading.
 func (s *Simulation) healOnly(survivors cluster.SurvivingQuorum) {
 	before := s.Network.Links
 	s.Surviving = survivors
-	s.faults.Cuts++ // nothing heals what is cut now
+	// Cancel any scheduled healing of a partition, so that the links that are cut now stay cut.
+	s.faults.Cuts++
 	s.endFaults()
 	defer s.RecoverPanic()
 	for from := range s.Count {
@@ -82,43 +84,46 @@ func (s *Simulation) healOnly(survivors cluster.SurvivingQuorum) {
 	}
 	for _, server := range s.Servers[:s.Count] {
 		if !survivors.Has(server) {
-			s.breakForGood(server)
+			s.breakPermanently(server)
 		}
 	}
 }
 
-// breakForGood leaves a server as broken as it is, or breaks it.
-func (s *Simulation) breakForGood(server *cluster.Server) {
+// breakPermanently makes a server's current fault permanent, or gives the server a random permanent fault.
+func (s *Simulation) breakPermanently(server *cluster.Server) {
 	s.Coverage[coverage.PermanentlyBroken]++
 	kind := s.Decisions.Draw(brokenKinds)
 	switch {
 	case !server.Up:
-		kind = goneForGood
+		kind = brokenDown
 	case server.PausedUntil > s.Now:
-		kind = pausedForGood
+		kind = brokenPaused
 	case server.Disk.HungUntil > s.Now:
-		kind = hungForGood
+		kind = brokenDisk
 	}
-	if kind == hungForGood && (server.Disk.Blocks != nil || server.Disk.Flash != nil) {
-		kind = isolatedForGood // its writes are durable at once
+	if kind == brokenDisk && (server.Disk.Blocks != nil || server.Disk.Flash != nil) {
+		// These stores are synchronous, so their writes can't hang.
+		kind = brokenIsolated
 	}
 	switch kind {
-	case goneForGood:
+	case brokenDown:
 		if server.Up {
 			server.EndProcess()
 			server.Disk.Crash()
 		}
-		server.Boot++ // it is never restarted
-	case pausedForGood:
+		// A new boot number invalidates any scheduled restart.
+		server.Boot++
+	case brokenPaused:
 		server.PausedUntil = events.Never
-		s.cutFromSurvivors(server, true, true) // messages to it are lost
-	case isolatedForGood:
+		// Otherwise, messages to the server would pile up in the event queue.
 		s.cutFromSurvivors(server, true, true)
-	case receivesNothingForGood:
+	case brokenIsolated:
+		s.cutFromSurvivors(server, true, true)
+	case brokenIncoming:
 		s.cutFromSurvivors(server, true, false)
-	case sendsNothingForGood:
+	case brokenOutgoing:
 		s.cutFromSurvivors(server, false, true)
-	case hungForGood:
+	case brokenDisk:
 		server.Disk.HungUntil = events.Never
 		for i := range s.Queue.Heap {
 			if e := &s.Queue.Heap[i]; e.Kind == events.DiskComplete && e.Server == server.Slot {
@@ -129,7 +134,7 @@ func (s *Simulation) breakForGood(server *cluster.Server) {
 	}
 }
 
-// cutFromSurvivors cuts a server off from the surviving quorum: what comes in, what goes out, or both.
+// cutFromSurvivors cuts a server's incoming links from the surviving quorum, its outgoing links, or both.
 func (s *Simulation) cutFromSurvivors(server *cluster.Server, in, out bool) {
 	for slot := range s.Count {
 		if s.Surviving>>slot&1 != 0 {
@@ -139,9 +144,9 @@ func (s *Simulation) cutFromSurvivors(server *cluster.Server, in, out bool) {
 	}
 }
 
-// expectQuorumRecovers checks that the surviving quorum recovers whatever the other servers do:
-// it elects a leader, answers what is pending at its members, comes to one log, and then keeps
-// the leader and the term although some other servers still send messages to it.
+// expectQuorumRecovers checks that the surviving quorum recovers, whatever the other servers do. The quorum must elect
+// a leader, respond to its pending requests and converge on one log. It must then keep its leader and term, although
+// broken servers may still send messages to it.
 func (s *Simulation) expectQuorumRecovers(survivors cluster.SurvivingQuorum) {
 	s.Coverage[coverage.SurvivingQuorums]++
 	s.healOnly(survivors)

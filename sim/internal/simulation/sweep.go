@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Checks is how often each rule was evaluated.
+// Checks returns how often each invariant was checked, by name.
 func (s *Summary) Checks() map[string]uint64 {
 	checks := make(map[string]uint64, len(rules.Classes))
 	for rule := range rules.Classes {
@@ -26,7 +26,7 @@ func (s *Summary) Checks() map[string]uint64 {
 	return checks
 }
 
-// Checks is how often each rule was evaluated, in the order of their names.
+// Checks returns how often each invariant was checked, sorted by name.
 func (r *Result) Checks() []trace.Check {
 	var checks []trace.Check
 	for _, rule := range slices.Sorted(maps.Keys(rules.Classes)) {
@@ -35,8 +35,7 @@ func (r *Result) Checks() []trace.Check {
 	return checks
 }
 
-// RareEvents returns how often each rare event occurred, by name. A long sweep must reach them
-// all.
+// RareEvents returns how often each rare event occurred, by name. A long sweep must reach every rare event.
 func (s *Summary) RareEvents() map[string]coverage.RareCount { return s.rare.ByName() }
 
 // MissingRareEvents returns the rare events that never occurred.
@@ -53,20 +52,20 @@ func (s *Summary) MissingRareEvents() []string {
 
 // A Summary is the outcome of a range of seeds.
 type Summary struct {
-	Seeds     uint64 // that were run
+	Seeds     uint64 // the number of seeds that were run
 	Failed    uint64
-	First     *Result // the failure of the lowest seed, or nil
-	Messages  uint64  // delivered to a node
+	First     *Result // the result of the lowest failing seed, or nil
+	Messages  uint64  // the number of messages delivered to nodes
 	Events    uint64
-	Simulated uint64 // nanoseconds of true time
-	Hash      uint64 // the seeds' hashes, folded in the order of the seeds
-	Searches  uint64 // linearizability searches
-	Undecided uint64 // searches that exceeded their limit
-	Scans     uint64 // of all stores
+	Simulated uint64 // the virtual time that passed, in nanoseconds
+	Hash      uint64 // a hash of all runs' hashes, in the order of the seeds
+	Searches  uint64 // the number of linearizability searches
+	Undecided uint64 // the number of searches that were abandoned at their limit
+	Scans     uint64 // the number of times that all stores were scanned
 	Coverage  coverage.Counts
 
-	// Seeds that were run once more, to see that they come out the same, and the
-	// messages delivered then, which Messages does not count.
+	// Reruns counts the seeds that were run twice to check determinism. RerunMessages counts the messages that were
+	// delivered in the second runs, which Messages does not include.
 	Reruns        uint64
 	RerunMessages uint64
 
@@ -74,11 +73,11 @@ type Summary struct {
 	evaluated rules.Evaluations
 }
 
-// Sweep runs the seeds from first to last on all processors, each with the options
-// that expand gives it, such as those of [FromSeed]; some twice, to see that nothing
-// but the decisions has an influence. Each result is given to watch,
-// if that is not nil, in the order of the seeds; watch returns false to stop, as
-// does the end of the context.
+// Sweep runs the seeds from first to last on all CPUs. expand returns the options for a seed, usually from
+// [options.FromSeed], and is called concurrently. Some seeds are run twice to check that runs are deterministic.
+//
+// If watch is not nil, it receives each result in the order of the seeds. The sweep stops early when watch returns
+// false or the context ends.
 func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) options.Options, watch func(*Result) bool) Summary {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -109,8 +108,8 @@ func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) opt
 	return collect(results, first, stop, watch)
 }
 
-// collect folds results in the order of their seeds, which is not the order in
-// which they arrive.
+// collect adds up the results in the order of their seeds. It holds back results that arrive early, so that the summary
+// does not depend on how the workers were scheduled.
 func collect(results <-chan Result, first uint64, stop func(), watch func(*Result) bool) Summary {
 	var sum Summary
 	early := map[uint64]Result{}
