@@ -416,7 +416,8 @@ func (s *Server) awaitSnapshot() {
 	}
 }
 
-// finishSnapshot compacts with a snapshot that has become durable, or discards one that failed.
+// finishSnapshot compacts the log once the snapshot that is being written is durable, or discards the snapshot if the
+// write failed.
 func (s *Server) finishSnapshot() {
 	store := s.Disk.Wal
 	if !store.Taking {

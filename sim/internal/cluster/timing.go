@@ -73,7 +73,7 @@ func (s *Server) adoptTimeout() {
 	change := &s.timeoutChange
 	change.heardShorter = false
 	if change.configured && s.Timeout > c.Options.ElectionTimeout {
-		// Twice the timeout allows for slow clocks.
+		// Waiting for twice the earlier timeout allows for slow clocks.
 		change.earlier = s.Timeout
 		change.earlierUntil = c.Now + 2*s.Timeout
 		s.Timeout = c.Options.ElectionTimeout

@@ -145,7 +145,8 @@ func (c *Checker) Started(s *cluster.Server) {
 	}
 }
 
-// Crashed is called when a server has lost its process and the writes that were not durable.
+// Crashed is called after a crash, when the server's process has ended and its disk has lost the writes that did not
+// become durable.
 func (c *Checker) Crashed(d *storage.Disk) {
 	if c.Refinement != nil {
 		c.Refinement.crashed(c.Servers[d.Owner.Slot])

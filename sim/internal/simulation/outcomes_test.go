@@ -32,7 +32,7 @@ func TestExactlyTheInvariantsThatCanFailAreListed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	call := regexp.MustCompile(`(?:\.(?:Fail|expect)\("|Rule\{\s*Name: ")([^"]+)"`)
+	call := regexp.MustCompile(`(?:\.(?:Fail|expect)\("|Rule\{\s*Name:\s+")([^"]+)"`)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -27,7 +27,7 @@ func rulesInSource(t *testing.T) map[string]bool {
 		found[string(rule)] = true
 	}
 	found["nondeterminism"] = true
-	call := regexp.MustCompile(`(?:Fail\("|expect\("|Rule\{\s*Name: ")([a-z-]+)"`)
+	call := regexp.MustCompile(`(?:Fail\("|expect\("|Rule\{\s*Name:\s+")([a-z-]+)"`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -171,7 +171,8 @@ func (r *Result) Tape() trace.Tape {
 func RunCustom(seed uint64, options options.Options, custom workload.Custom) Result {
 	var sim Simulation
 	options.CheckHistories = false
-	options.ScanStores = false // there are no registers, and stores are not what is tested
+	// The history checks know only the built-in registers, and a custom workload does not test the stores.
+	options.ScanStores = false
 	sim.Reset(&options, decisions.Random(seed))
 	sim.Workload.Custom = custom
 	sim.Custom = custom.Machine
