@@ -36,7 +36,7 @@ func newBuilder(ctx context.Context, directory string) (*builder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !overlay.Fits(strings.Fields(installed)[0]) {
+	if !overlay.Supports(strings.Fields(installed)[0]) {
 		b.Environment = append(b.Environment, "GOTOOLCHAIN="+overlay.Toolchain)
 	}
 	text, err := b.Go(ctx, "env", "-json", "GOMODCACHE", "GOROOT", "GOVERSION")

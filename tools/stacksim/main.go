@@ -43,25 +43,25 @@ const (
 // options holds the command-line flags.
 type options struct {
 	Seeds     seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
-	With      []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
-	Diagnose  bool          `xor:"draw" help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
-	Advice    bool          `xor:"draw" help:"Leave damage in every seed, for an operator who does what the status says."`
+	With      []plan.Kind   `placeholder:"KIND" help:"Run only seeds with one of these kinds of fault ('access' for access rules)."`
+	Diagnose  bool          `xor:"draw" help:"Inject at most two faults, and score the diagnosis of 'driftless explain'."`
+	Advice    bool          `xor:"draw" help:"Have an operator repair damage in every seed, as 'cluster status' advises."`
 	Twice     uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
-	Stop      bool          `help:"Start no further seed after a failure."`
-	Budget    time.Duration `help:"Start no further seed after this much processor time."`
-	Jobs      int           `help:"Seeds to run at a time (as many as there are processors)."`
-	Timeout   time.Duration `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
+	Stop      bool          `help:"Start no more seeds after the first failure."`
+	Budget    time.Duration `help:"Start no more seeds after using this much CPU time."`
+	Jobs      int           `help:"Number of seeds to run in parallel (default: the number of CPUs)."`
+	Timeout   time.Duration `default:"2m" help:"Wall-clock time after which a run fails as stuck (${default})."`
 	Shrink    bool          `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
 	Faults    []int         `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
-	Without   []plan.Part   `enum:"strikes,stalls,limits,crowds,locks,watches" help:"Leave out these parts: ${enum}."`
-	Schedule  uint64        `placeholder:"N" help:"Choose other requests and delays for the same faults."`
-	Logs      bool          `help:"Print the whole log of each seed, to the error output."`
+	Without   []plan.Part   `enum:"strikes,stalls,limits,crowds,locks,watches" help:"Disable these parts of a run: ${enum}."`
+	Schedule  uint64        `placeholder:"N" help:"Run the same faults with different requests and delays."`
+	Logs      bool          `help:"Print the whole log of each seed to standard error."`
 	Patch     string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
-	Score     string        `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
-	Switches  int           `placeholder:"N" help:"With --patch: search for each of N bugs that STACKSIM_BUG=1…N switches on."`
-	Cover     bool          `help:"Print the share of the guards' outcomes that the seeds have reached."`
-	Profile   string        `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
-	Unreached bool          `help:"List the guards of which the seeds have not reached both outcomes."`
+	Score     string        `xor:"build" placeholder:"GLOB" help:"Search for the bug in each matching diff, and count the bugs found."`
+	Switches  int           `placeholder:"N" help:"With --patch: search for each of N bugs, which STACKSIM_BUG=1…N enables."`
+	Cover     bool          `help:"Print the branch coverage of the seeds."`
+	Profile   string        `placeholder:"FILE" help:"Write the branch coverage as a profile for 'go tool cover'."`
+	Unreached bool          `help:"List the branches that no seed has reached."`
 	JSON      bool          `help:"Print a JSON object for each failed seed, and then the summary."`
 
 	goVersion string // goVersion is the version of Go that builds the worker.
@@ -87,7 +87,7 @@ func (o *options) Validate() error {
 
 func main() {
 	var o options
-	kong.Parse(&o, kong.Name("stacksim"), kong.Description("Run real servers and clients from a seed, under faults."))
+	kong.Parse(&o, kong.Name("stacksim"), kong.Description("Run real servers and clients under faults that a seed chooses."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	found, err := o.run(ctx, os.Stdout)
 	stop()
@@ -95,7 +95,7 @@ func main() {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "stacksim:", err)
 		os.Exit(exitBroken)
-	case found.Failed > 0 || len(found.Sleeping) > 0 || !isGoodDiagnosis(found.Diagnoses):
+	case found.Failed > 0 || len(found.Unevaluated) > 0 || !isGoodDiagnosis(found.Diagnoses):
 		os.Exit(exitFailed)
 	}
 }
@@ -170,8 +170,8 @@ func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	if len(p.Faults) < len(o.draw(p.Seed).Faults) {
 		command += " --faults " + cmp.Or(commaList(p.Numbers()), "0")
 	}
-	if len(p.Lacks) > 0 {
-		command += " --without " + commaList(p.Lacks)
+	if len(p.RemovedParts) > 0 {
+		command += " --without " + commaList(p.RemovedParts)
 	}
 	if o.Advice {
 		command += " --advice"

@@ -10,15 +10,15 @@ import (
 )
 
 // probes holds the branch coverage by file: how often each condition in the instrumented code was false and true.
-type probes map[string][]result.Guard
+type probes map[string][]result.BranchCounts
 
 func (p probes) add(run probes) {
 	for file, guards := range run {
 		if p[file] == nil {
-			p[file] = make([]result.Guard, len(guards))
+			p[file] = make([]result.BranchCounts, len(guards))
 		}
 		for i, g := range guards {
-			p[file][i] = result.Guard{g[0], p[file][i][1] + g[1], p[file][i][2] + g[2]}
+			p[file][i] = result.BranchCounts{g[0], p[file][i][1] + g[1], p[file][i][2] + g[2]}
 		}
 	}
 }

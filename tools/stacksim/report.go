@@ -28,7 +28,7 @@ type summary struct {
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
 	Evaluations      result.Counts      `json:"evaluations"`
-	Sleeping         []result.Rule      `json:"sleeping,omitempty"` // Sleeping lists the invariants that no seed evaluated.
+	Unevaluated      []result.Rule      `json:"sleeping,omitempty"` // Unevaluated lists the invariants that no seed evaluated.
 	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // Coverage is in percent, by package.
@@ -68,7 +68,7 @@ func (r *report) add(finished *run) {
 	r.SimulatedSeconds += finished.Simulated.Seconds()
 	r.CPUSeconds += finished.cpu.Seconds()
 	r.Events.Add(finished.Events)
-	r.probes.add(finished.Guards)
+	r.probes.add(finished.Coverage)
 	r.Exemptions.Add(finished.Exemptions)
 	r.Evaluations.Add(finished.Evaluations)
 	// Every run checks no-panic and no-spin, but the worker does not count those evaluations itself.
@@ -80,10 +80,10 @@ func (r *report) add(finished *run) {
 	if d := finished.Diagnosis; d != nil {
 		r.Diagnoses[d.Case+": "+d.Grade]++
 		if r.Diagnoses[result.Denials] += len(d.Denied); len(d.Denied) > 0 {
-			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", finished.plan.Seed, d.Denied, finished.Injections, d.Said)
+			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", finished.plan.Seed, d.Denied, finished.Injections, d.Reported)
 		}
 		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case != result.TwoFaults {
-			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", finished.plan.Seed, d.Grade, finished.Injections, d.Said)
+			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", finished.plan.Seed, d.Grade, finished.Injections, d.Reported)
 		}
 	}
 	if finished.repeated {
@@ -135,7 +135,7 @@ func (f *failure) sentence() string {
 // finish explains the first failure, and prints the summary.
 func (r *report) finish() {
 	r.Hash = fmt.Sprintf("%016x", r.hash.Sum64())
-	r.Sleeping = r.unevaluatedRules()
+	r.Unevaluated = r.unevaluatedRules()
 	if r.options.Cover {
 		r.Coverage = r.probes.percentages()
 	}
@@ -155,7 +155,7 @@ func (r *report) finish() {
 	printTable(r.out, "Events", r.Events)
 	printTable(r.out, "Exemptions", r.Exemptions)
 	printTable(r.out, "Evaluations of rules", r.Evaluations)
-	for _, rule := range r.Sleeping {
+	for _, rule := range r.Unevaluated {
 		fmt.Fprintf(r.out, "No seed has evaluated the rule %s.\n", rule)
 	}
 	printTable(r.out, "Diagnoses", r.Diagnoses)

@@ -28,7 +28,7 @@ func TestEveryDiffApplies(t *testing.T) {
 	}
 }
 
-func TestASeedThatAlsoFailsWithoutTheDiffIsNoFind(t *testing.T) {
+func TestScoreIgnoresASeedThatAlsoFailsWithoutTheDiff(t *testing.T) {
 	failing := func(seeds ...uint64) runner {
 		return func(_ context.Context, p plan.Plan) (*run, error) {
 			r := &run{plan: p}
@@ -79,11 +79,11 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 	case result.WatchTimely: // Only a hardship keeps a server away for as long as a watcher stays there.
 		return p.Load.Watchers+p.Load.Mirrors > 0 && p.Has(plan.CutLinks)
 	case result.SlowServes, result.SlowStable, result.SlowCatchesUp:
-		return p.Has(plan.Degradation)
+		return p.Has(plan.PersistentSlowness)
 	case result.BadDataRefused, result.ReportsTrue:
-		return p.Has(plan.OldDisk)
+		return p.Has(plan.RolledBackDisk)
 	case result.DialBudget, result.ShowsSymptoms: // Both need a long outage.
-		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Lasts > 30*time.Second })
+		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Duration > 30*time.Second })
 	case result.Served:
 		return p.Has(plan.FailingSnapshots)
 	case result.Access:

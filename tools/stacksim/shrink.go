@@ -43,7 +43,7 @@ func shrink(ctx context.Context, runOnce runner, failed *run) (_ *run, err error
 		}
 	}
 	for _, part := range plan.Parts {
-		if !slices.Contains(failed.plan.Lacks, part) {
+		if !slices.Contains(failed.plan.RemovedParts, part) {
 			try(failed.plan.Without(part))
 		}
 	}

@@ -41,7 +41,7 @@ func sweptSeeds(t *testing.T, o options, runOnce runner) (swept []uint64) {
 	return swept
 }
 
-func TestRunsAreReportedInTheOrderOfTheirSeedsHoweverTheyEnd(t *testing.T) {
+func TestRunsAreReportedInSeedOrder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		laterIsFaster := failingWith(func(p plan.Plan) bool {
 			time.Sleep(time.Minute / time.Duration(p.Seed))
@@ -54,7 +54,7 @@ func TestRunsAreReportedInTheOrderOfTheirSeedsHoweverTheyEnd(t *testing.T) {
 	})
 }
 
-func TestASweepEndsEarlyOnlyIfItIsToldTo(t *testing.T) {
+func TestSweepEndsEarlyOnlyWithStopOrBudget(t *testing.T) {
 	for want, o := range map[int]options{9: {}, 3: {Stop: true}, 5: {Budget: 5 * time.Second}} {
 		o.Seeds, o.Jobs = seeds{1, 9}, 1
 		if got := sweptSeeds(t, o, failingWith(func(p plan.Plan) bool { return p.Seed == 3 })); len(got) != want {
@@ -78,7 +78,7 @@ func TestShrinkingKeepsOnlyTheFaultsThatARaceNeeds(t *testing.T) {
 	}
 }
 
-func TestThePrintedCommandLeadsToTheShrunkPlan(t *testing.T) {
+func TestReplayCommandReproducesTheShrunkPlan(t *testing.T) {
 	for _, kept := range [][]int{{}, {1, 3}, plan.Draw(17).Numbers()} {
 		want := plan.Draw(17).Only(kept).Without(plan.Parts[:min(len(kept), len(plan.Parts))]...)
 		want.Schedule = uint64(len(kept))
@@ -93,14 +93,14 @@ func TestThePrintedCommandLeadsToTheShrunkPlan(t *testing.T) {
 	}
 }
 
-func TestThePrintedCommandNamesTheReleaseOfGo(t *testing.T) {
+func TestReplayCommandPinsTheGoVersion(t *testing.T) {
 	o := options{goVersion: "go1.27.3"}
 	if got, want := o.replay(o.plan(1), ""), "GOTOOLCHAIN=go1.27.3 go run "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want it to begin with %q", got, want)
 	}
 }
 
-func TestTwoRunsThatDifferFailWhereTheirLogsPart(t *testing.T) {
+func TestNondeterminismIsReportedWhereTheLogsDiverge(t *testing.T) {
 	var runs uint64
 	unsteady := runner(func(context.Context, plan.Plan) (*run, error) {
 		runs++
@@ -140,7 +140,7 @@ func TestProbesCountBothOutcomesOverAllRuns(t *testing.T) {
 	}
 }
 
-func TestProbesListTheOutcomesThatNoRunHasHad(t *testing.T) {
+func TestProbesListUnreachedBranches(t *testing.T) {
 	got, want := twoRunsOfProbes().unreached(), []string{"server/a.go:5: never false", "server/a.go:7: never reached"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -148,10 +148,10 @@ func TestProbesListTheOutcomesThatNoRunHasHad(t *testing.T) {
 }
 
 func TestShrinkingKeepsOnlyThePartsThatAFailureNeeds(t *testing.T) {
-	needsLimits := failingWith(func(p plan.Plan) bool { return !slices.Contains(p.Lacks, "limits") })
+	needsLimits := failingWith(func(p plan.Plan) bool { return !slices.Contains(p.RemovedParts, "limits") })
 	failed, _ := needsLimits(t.Context(), plan.Draw(17))
 	want := slices.DeleteFunc(slices.Clone(plan.Parts), func(part plan.Part) bool { return part == "limits" })
-	if shrunk, err := shrink(t.Context(), needsLimits, failed); err != nil || !slices.Equal(shrunk.plan.Lacks, want) {
+	if shrunk, err := shrink(t.Context(), needsLimits, failed); err != nil || !slices.Equal(shrunk.plan.RemovedParts, want) {
 		t.Errorf("got %+v and %v, want it without %v", shrunk, err, want)
 	}
 }
@@ -171,7 +171,7 @@ func TestAWorkerThatNeverEndsIsStoppedAndReported(t *testing.T) {
 	}
 }
 
-func TestAWholeSweepNamesTheRulesThatItNeverEvaluated(t *testing.T) {
+func TestLongSweepReportsUnevaluatedInvariants(t *testing.T) {
 	evaluated := result.Counts{}
 	for _, rule := range result.Rules {
 		evaluated[string(rule)] = 1
@@ -183,8 +183,8 @@ func TestAWholeSweepNamesTheRulesThatItNeverEvaluated(t *testing.T) {
 			r.add(&run{Result: result.Result{Evaluations: evaluated}})
 		}
 		r.finish()
-		if !slices.Equal(r.Sleeping, want) {
-			t.Errorf("%d seeds: got %v, want %v", count, r.Sleeping, want)
+		if !slices.Equal(r.Unevaluated, want) {
+			t.Errorf("%d seeds: got %v, want %v", count, r.Unevaluated, want)
 		}
 	}
 }

@@ -93,7 +93,7 @@ func (c *damagedCluster) followAdvice() {
 		now := c.now
 		c.checkWatermarks(now)
 		found := slices.DeleteFunc(slices.Clone(now.Findings), c.outlastsRepair)
-		if _, summary := now.Health(); summary != c.summary || c.Troubles > 1 {
+		if _, summary := now.Health(); summary != c.summary || c.ActiveFaults > 1 {
 			c.summary, c.since = summary, time.Now()
 		}
 		c.Logf("operator", "READS %q", now.Warnings)
@@ -221,13 +221,13 @@ func (c *damagedCluster) recoverAsAdvised(f *clusterview.Finding) bool {
 			return errorOf(readSurvivor(m.Files(), 0)) != nil
 		}))
 		if lack != nil {
-			c.Exempt(result.LostWithDisks)
+			c.Exempt(result.MajorityOfDisksLost)
 		}
 		return best
 	})
 	c.AwaitHealth()
 	c.before, c.losses, c.summary = watermarks{}, 0, ""
-	c.Disturb(0)
+	c.AllowFailures(0)
 	return true
 }
 
@@ -242,7 +242,7 @@ func (f *fault) watermarks() watermarks {
 	if f.Plan.Cluster.Machine != plan.Store {
 		return watermarks{release: release, version: version}
 	}
-	return watermarks{revision: f.Model.Now().Revision, release: release}
+	return watermarks{revision: f.Model.CurrentState().Revision, release: release}
 }
 
 // checkWatermarks fails the run if the status presents outdated values as current, or bases its next step on them.

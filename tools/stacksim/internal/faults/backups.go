@@ -104,7 +104,7 @@ func (f *fault) emptyBackup() backup {
 func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	const address, file = "10.9.9.9:7400", "/backup"
 	disk := memfs.New(0)
-	ctx, files, program := context.Background(), disk.Mount(), f.NewProgram(disk)
+	ctx, files, program := context.Background(), disk.Mount(), f.NewStateMachine(disk)
 	if err := operator.WriteBackupFile(files, file, func(to io.Writer) error { return errorOf(to.Write(content)) }); err != nil {
 		return keys, err
 	}
@@ -215,7 +215,7 @@ func (f *fault) restore() {
 		f.firstBackup = backup.content
 	}
 	f.loseCluster(func() model.Origin { return c.begins })
-	f.Exempt(result.LostWithDisks)
+	f.Exempt(result.MajorityOfDisksLost)
 	if !f.Plan.Cluster.AutoJoin {
 		f.create(c)
 	}
@@ -238,7 +238,7 @@ func (f *fault) addKeys() {
 	b := f.takeBackup("")
 	f.waitOut()
 	b.keys.Items = slices.DeleteFunc(b.keys.Items, func(item model.Item) bool { return item.TTL > 0 })
-	f.Model.MayAdd(b.keys)
+	f.Model.BeginKeyRestore(b.keys)
 	_ = f.command("restore", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Restore(ctx, b.Backup, operator.RestoreRequest{}))
 	})
@@ -274,7 +274,7 @@ func (f *fault) recoverCluster() {
 		if f.checkRecovery(f.servers[0]); allSurvive {
 			return f.bestSurvivor()
 		}
-		f.Exempt(result.LostWithDisks)
+		f.Exempt(result.MajorityOfDisksLost)
 		return f.survivor(f.servers[0])
 	})
 }

@@ -158,13 +158,13 @@ func (f *fault) loseCluster(save func() model.Origin) {
 	f.Result.Events["clusters replaced"]++
 	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)
 	f.Cluster = 0
-	f.Disturb(lastAnswerTime)
+	f.AllowFailures(lastAnswerTime)
 	time.Sleep(lastAnswerTime)
 	origin := save()
 	origin.Time = time.Now()
-	f.Model.Replace(origin)
+	f.Model.ReplaceCluster(origin)
 	for _, m := range f.Machines {
-		m.Retire()
+		m.Decommission()
 		m.Restore, m.ClockError = f.placeBackup(m), 0
 	}
 	if copies := f.Plan.Cluster.ExistingData; origin.Kind == model.Empty && copies != plan.NoCopies && copies != plan.OneCopy {
@@ -181,7 +181,7 @@ func (f *fault) loseCluster(save func() model.Origin) {
 func (f *fault) recreate() {
 	f.firstBackup = nil
 	f.loseCluster(func() model.Origin { return model.Origin{} })
-	f.Exempt(result.LostWithDisks)
+	f.Exempt(result.MajorityOfDisksLost)
 	var hardships sync.WaitGroup
 	defer hardships.Wait()
 	if len(f.Hardships) > 0 {
@@ -222,7 +222,7 @@ func (f *fault) expectNoOtherCluster(m *world.Machine) {
 // freeze simulates a virtual machine that is frozen for a while. Its network comes back a moment after it resumes.
 func (f *fault) freeze(m *world.Machine, duration time.Duration) {
 	f.Logf(m.Name, "FROZEN for %v", duration)
-	f.Disturb(duration)
+	f.AllowFailures(duration)
 	repair := f.isolate(m)
 	if m.Process != nil { // The server may not have restarted yet.
 		m.Process.Pause(duration)

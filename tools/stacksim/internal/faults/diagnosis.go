@@ -25,7 +25,7 @@ var causes = map[plan.Kind]incidents.Cause{
 	plan.CutLinks: incidents.Partition, plan.OneWayLinks: incidents.Partition, plan.DeadLinks: incidents.Partition,
 	plan.SlowLinks: incidents.SlowLink, plan.SlowDisk: incidents.SlowDisk, plan.HungDisk: incidents.SlowDisk,
 	plan.FullDisk: incidents.FullDisk, plan.FailingDisk: incidents.DiskError,
-	plan.SlowMachine: incidents.SlowMachine, plan.Overload: incidents.Overload,
+	plan.SlowStateMachine: incidents.SlowMachine, plan.Overload: incidents.Overload,
 	plan.WipedDisk: incidents.Replaced, plan.CrashLoop: incidents.CrashLoop, plan.FullQuota: incidents.FullQuota,
 	plan.ExpiredClient: incidents.ClientCertificate, plan.UnlistedClient: incidents.NotAllowed,
 	plan.WrongCertificate: incidents.PeerCertificate, plan.WrongPeerAddress: incidents.WrongPeerAddress,
@@ -123,7 +123,7 @@ func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
 	}
 	isWrong := len(injected) == 0 && len(found) > 0
 	for _, incident := range found {
-		d.Said = append(d.Said, incident.Text)
+		d.Reported = append(d.Reported, incident.Text)
 		in.Logf("diagnosis", "%v %s %s", incident.Start, incident.Text, incident.Evidence)
 		for _, f := range incident.Faults {
 			for _, id := range f.Servers {

@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
 )
 
-func TestOnlyAnEffectAtTheSameTimeAdmitsATrouble(t *testing.T) {
+func TestOutageIsDeniedUnlessAnIncidentAffectsClientsAtTheSameTime(t *testing.T) {
 	zero, noticed := time.Unix(1000, 0), []noticedOutage{{from: 10 * time.Second, to: 12 * time.Second}}
 	for _, c := range []struct {
 		start  time.Duration

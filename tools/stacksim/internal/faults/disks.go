@@ -37,7 +37,7 @@ func (f *fault) hangDisks() {
 // enough data to use up those segments.
 func (f *fault) fillDisks() {
 	if f.oneIn(3) && f.Plan.Cluster.Machine != plan.Typed || f.Plan.Diagnose {
-		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Lasts) })
+		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Duration) })
 	}
 	free := plan.OneOf[uint64](f.random, 0, 0, 8<<10, 1<<20)
 	f.during(func(m *world.Machine) func() { return fillDisk(m, free) })
@@ -83,10 +83,10 @@ func (f *fault) wipeDisk() {
 
 // awaitRefusal waits until a server that has bad data has stopped with the wanted error.
 func (f *fault) awaitRefusal(m *world.Machine, want error) {
-	m.Refusals = nil
+	m.ExitErrors = nil
 	f.Await(result.BadDataRefused, fmt.Sprintf("%s to end with %q", m.Name, want), func() error {
-		if !errors.Is(errors.Join(m.Refusals...), want) {
-			return fmt.Errorf("it has ended with %q", m.Refusals)
+		if !errors.Is(errors.Join(m.ExitErrors...), want) {
+			return fmt.Errorf("it has ended with %q", m.ExitErrors)
 		}
 		return nil
 	})
@@ -175,13 +175,13 @@ func (f *fault) damageFile() {
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
 	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.corrupt(files, filepath.Join(world.Directory, name))))
 	f.checkSalvage(m, intact)
-	m.BadData, m.Spoilt = true, true
+	m.BadData, m.HasDamagedFile = true, true
 	release()
 	f.waitOut()
-	f.clients.Volley(m)
+	f.clients.SendOnAllRoutes(m)
 	time.Sleep(time.Second)
 	f.Await(result.BadDataRefused, m.Name+" to repair its data or to stop", func() error {
-		if now, err := m.Status(); len(m.Refusals) > 0 || err == nil && now.GetCluster() == 0 {
+		if now, err := m.Status(); len(m.ExitErrors) > 0 || err == nil && now.GetCluster() == 0 {
 			return nil
 		}
 		return m.CatchUp()
@@ -218,11 +218,11 @@ func (f *fault) removeFile() {
 	files := m.Disk.Mount()
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
 	f.Logf(m.Name, "FILE %s REMOVED", name)
-	m.BadData, m.Spoilt = true, true
+	m.BadData, m.HasDamagedFile = true, true
 	world.Must(0, files.RemoveAll(filepath.Join(world.Directory, name)))
 	f.clients.AwaitService()
 	time.Sleep(generationTime)
-	defer f.clients.Hush()()
+	defer f.clients.PauseCallers()()
 	f.testClaims()
 	f.replace(m)
 }

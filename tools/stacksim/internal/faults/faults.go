@@ -5,7 +5,7 @@
 //
 //   - Every fault includes its own repair, and leaves the cluster able to become healthy.
 //   - Data is destroyed on one server at a time, and only after the previous loss was repaired. So no acknowledged write may be
-//     lost, unless the whole cluster is lost. Only [plan.Neglect] lets such losses accumulate.
+//     lost, unless the whole cluster is lost. Only [plan.UnrepairedDamage] lets such losses accumulate.
 //   - The operator uses package operator, as the real commands do, and follows the manual.
 package faults
 
@@ -42,22 +42,22 @@ var kinds = map[plan.Kind]struct {
 	inject  func(*fault)
 	overlap overlap
 }{
-	plan.Crash:       {(*fault).crash, overlapAny},
-	plan.PowerCut:    {(*fault).cutPower, overlapAny},
-	plan.Restart:     {(*fault).restart, overlapAny},
-	plan.Pause:       {(*fault).pause, overlapAny},
-	plan.ClockDrift:  {(*fault).driftClocks, overlapAny},
-	plan.Suspend:     {(*fault).suspend, overlapAny},
-	plan.Hardships:   {(*fault).runHardships, overlapNone},
-	plan.EarlyOutage: {(*fault).runCreationHardships, overlapCreation},
-	plan.Quiet:       {(*fault).quiet, overlapNone},
-	plan.Death:       {(*fault).failPermanently, overlapNonOperator},
-	plan.Diverge:     {(*fault).diverge, overlapNone},
-	plan.Stranger:    {(*fault).runForeignServer, overlapNonOperator},
-	plan.Clone:       {(*fault).clone, overlapNone},
-	plan.Degradation: {(*fault).degrade, overlapNone},
-	plan.SlowMachine: {(*fault).slowMachines, overlapAny},
-	plan.Overload:    {(*fault).overload, overlapAny},
+	plan.Crash:              {(*fault).crash, overlapAny},
+	plan.PowerCut:           {(*fault).cutPower, overlapAny},
+	plan.Restart:            {(*fault).restart, overlapAny},
+	plan.Pause:              {(*fault).pause, overlapAny},
+	plan.ClockDrift:         {(*fault).driftClocks, overlapAny},
+	plan.Suspend:            {(*fault).suspend, overlapAny},
+	plan.Hardships:          {(*fault).runHardships, overlapNone},
+	plan.EarlyOutage:        {(*fault).runCreationHardships, overlapCreation},
+	plan.QuietRounds:        {(*fault).quiet, overlapNone},
+	plan.PermanentLoss:      {(*fault).failPermanently, overlapNonOperator},
+	plan.Diverge:            {(*fault).diverge, overlapNone},
+	plan.ForeignServer:      {(*fault).runForeignServer, overlapNonOperator},
+	plan.Clone:              {(*fault).clone, overlapNone},
+	plan.PersistentSlowness: {(*fault).degrade, overlapNone},
+	plan.SlowStateMachine:   {(*fault).slowMachines, overlapAny},
+	plan.Overload:           {(*fault).overload, overlapAny},
 
 	plan.CrashLoop:        {(*fault).crashRepeatedly, overlapAny},
 	plan.FullQuota:        {(*fault).fillQuota, overlapAny},
@@ -67,42 +67,42 @@ var kinds = map[plan.Kind]struct {
 	plan.WrongPeerAddress: {(*fault).misstatePeerAddress, overlapAny},
 	plan.WrongAddress:     {(*fault).misstateAddress, overlapAny},
 
-	plan.CutLinks:    {(*fault).cutLinks, overlapAny},
-	plan.OneWayLinks: {(*fault).cutOneWay, overlapAny},
-	plan.SlowLinks:   {(*fault).slowLinks, overlapAny},
-	plan.NarrowLinks: {(*fault).narrowLinks, overlapAny},
-	plan.DeadLinks:   {(*fault).silenceLinks, overlapAny},
-	plan.ResetLinks:  {(*fault).resetLinks, overlapAny},
+	plan.CutLinks:     {(*fault).cutLinks, overlapAny},
+	plan.OneWayLinks:  {(*fault).cutOneWay, overlapAny},
+	plan.SlowLinks:    {(*fault).slowLinks, overlapAny},
+	plan.LowBandwidth: {(*fault).narrowLinks, overlapAny},
+	plan.DeadLinks:    {(*fault).silenceLinks, overlapAny},
+	plan.ResetLinks:   {(*fault).resetLinks, overlapAny},
 
 	plan.LostFile: {(*fault).removeFile, overlapNone},
 	plan.SlowCall: {(*fault).slowCalls, overlapNone},
 
-	plan.SlowDisk:    {(*fault).slowDisks, overlapAny},
-	plan.HungDisk:    {(*fault).hangDisks, overlapAny},
-	plan.FullDisk:    {(*fault).fillDisks, overlapAny},
-	plan.FailingDisk: {(*fault).failDisk, overlapAny},
-	plan.WipedDisk:   {(*fault).wipeDisk, overlapNonOperator},
-	plan.OldDisk:     {(*fault).rollBackDisk, overlapNone},
-	plan.OldLog:      {(*fault).rollBackLog, overlapNone},
-	plan.DamagedFile: {(*fault).damageFile, overlapNone},
+	plan.SlowDisk:       {(*fault).slowDisks, overlapAny},
+	plan.HungDisk:       {(*fault).hangDisks, overlapAny},
+	plan.FullDisk:       {(*fault).fillDisks, overlapAny},
+	plan.FailingDisk:    {(*fault).failDisk, overlapAny},
+	plan.WipedDisk:      {(*fault).wipeDisk, overlapNonOperator},
+	plan.RolledBackDisk: {(*fault).rollBackDisk, overlapNone},
+	plan.RolledBackLog:  {(*fault).rollBackLog, overlapNone},
+	plan.DamagedFile:    {(*fault).damageFile, overlapNone},
 
-	plan.Transfer:    {(*fault).transfer, overlapAny},
-	plan.Snapshot:    {(*fault).snapshot, overlapAny},
-	plan.Finalize:    {(*fault).finalize, overlapAny},
-	plan.Upgrade:     {(*fault).upgrade, overlapAny},
-	plan.AddKeys:     {(*fault).addKeys, overlapNonOperator},
-	plan.Backup:      {(*fault).backUp, overlapNonOperator},
-	plan.Scheduled:   {(*fault).scheduleBackups, overlapNonOperator},
-	plan.Rebootstrap: {(*fault).bootstrapAgain, overlapNone},
-	plan.Move:        {(*fault).move, overlapNonOperator},
-	plan.AddRemove:   {(*fault).addAndRemove, overlapNonOperator},
-	plan.LeftBehind:  {(*fault).leaveBehind, overlapNone},
-	plan.Restore:     {(*fault).restore, overlapNonOperator},
-	plan.Recover:     {(*fault).recoverCluster, overlapNonOperator},
-	plan.Recreate:    {(*fault).recreate, overlapNonOperator},
-	plan.Neglect:     {(*fault).neglect, overlapNonOperator},
-	plan.Misstep:     {(*fault).misstep, overlapNone},
-	plan.StaleLeader: {(*fault).askStaleLeader, overlapNone},
+	plan.Transfer:         {(*fault).transfer, overlapAny},
+	plan.Snapshot:         {(*fault).snapshot, overlapAny},
+	plan.Finalize:         {(*fault).finalize, overlapAny},
+	plan.Upgrade:          {(*fault).upgrade, overlapAny},
+	plan.AddKeys:          {(*fault).addKeys, overlapNonOperator},
+	plan.Backup:           {(*fault).backUp, overlapNonOperator},
+	plan.ScheduledBackups: {(*fault).scheduleBackups, overlapNonOperator},
+	plan.Rebootstrap:      {(*fault).bootstrapAgain, overlapNone},
+	plan.Move:             {(*fault).move, overlapNonOperator},
+	plan.AddRemove:        {(*fault).addAndRemove, overlapNonOperator},
+	plan.LeftBehind:       {(*fault).leaveBehind, overlapNone},
+	plan.Restore:          {(*fault).restore, overlapNonOperator},
+	plan.Recover:          {(*fault).recoverCluster, overlapNonOperator},
+	plan.Recreate:         {(*fault).recreate, overlapNonOperator},
+	plan.UnrepairedDamage: {(*fault).leaveDamage, overlapNonOperator},
+	plan.OperatorMistake:  {(*fault).makeMistake, overlapNone},
+	plan.StaleLeader:      {(*fault).askStaleLeader, overlapNone},
 }
 
 // An injector holds the state that all faults of a run share.
@@ -129,18 +129,18 @@ func Run(w *world.World, clients *workload.Workload) {
 		World: w, clients: clients, busy: make(chan struct{}, 1),
 		operatorDisk: memfs.New(w.Plan.Seed), operatorTLS: w.TLS(world.OperatorName),
 	}
-	w.AtSite, w.Reached = in.atSite, in.atMilestone
-	if w.Plan.Timing.FaultsAtOnce {
+	w.AtSite, w.AtMilestone = in.atSite, in.atMilestone
+	if w.Plan.Timing.FaultsDuringCreation {
 		in.setTraps(true)
 	}
 	in.startInitialMembers()
 	in.busy <- struct{}{}
 	in.running.Go(func() {
-		in.newFault(plan.Fault{Details: w.Plan.Seed}).bootstrap()
+		in.newFault(plan.Fault{Seed: w.Plan.Seed}).bootstrap()
 		w.AwaitHealth()
 		<-in.busy
 	})
-	if !w.Plan.Timing.FaultsAtOnce {
+	if !w.Plan.Timing.FaultsDuringCreation {
 		in.running.Wait()
 	}
 	if w.Plan.Diagnose {
@@ -161,7 +161,7 @@ func Run(w *world.World, clients *workload.Workload) {
 			clients.AwaitService()
 		}
 		if planned.IsDrill && resume == nil {
-			resume = clients.Hush()
+			resume = clients.PauseCallers()
 		}
 		time.Sleep(planned.After)
 		in.start(in.newFault(planned))
@@ -171,7 +171,7 @@ func Run(w *world.World, clients *workload.Workload) {
 		resume()
 	}
 	if !w.Plan.Diagnose {
-		in.newFault(plan.Fault{Details: w.Plan.Seed, Target: plan.Leader}).runFinalChecks()
+		in.newFault(plan.Fault{Seed: w.Plan.Seed, Target: plan.Leader}).runFinalChecks()
 	}
 }
 
@@ -180,11 +180,11 @@ func (f *fault) runFinalChecks() {
 	f.overlap = overlapNone
 	f.quiet()
 	f.settle()
-	f.clients.Hush()
+	f.clients.PauseCallers()
 	f.resolveTarget()
-	f.Troubles++
+	f.ActiveFaults++
 	plan.OneOf(f.random, f.backUp, f.testClaims, f.restartAll)()
-	f.Troubles--
+	f.ActiveFaults--
 	f.settle()
 	f.checkRecovery(plan.OneOf(f.random, f.Members()...))
 }
@@ -203,7 +203,7 @@ func (in *injector) settle() {
 // startInitialMembers starts the servers with which a new cluster begins.
 func (in *injector) startInitialMembers() {
 	for n, m := range in.Machines[:in.Plan.Cluster.Servers] {
-		m.Employ(uint32(n + 1))
+		m.StartAsMember(uint32(n + 1))
 	}
 }
 
@@ -235,7 +235,7 @@ func (in *injector) start(f *fault) {
 type fault struct {
 	*injector
 	plan.Fault
-	random            *rand.Rand       // random is seeded with Details.
+	random            *rand.Rand       // random is seeded with Fault.Seed.
 	servers           []*world.Machine // These are the servers that are hit. If the target is a client, this is the leader.
 	host              string           // host is the address of the client, or of one of the servers.
 	alsoHit           []string         // A diagnosis may also name these hosts, because they are equally affected.
@@ -250,7 +250,7 @@ type fault struct {
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {
-	return &fault{injector: in, Fault: planned, random: rand.New(rand.NewPCG(planned.Details, 1))}
+	return &fault{injector: in, Fault: planned, random: rand.New(rand.NewPCG(planned.Seed, 1))}
 }
 
 // run injects the fault while requests are in flight, and records the fault in the run's result.
@@ -263,10 +263,10 @@ func (f *fault) run(inject func(*fault)) {
 	at := len(f.Result.Injections)
 	f.Result.Injections = append(f.Result.Injections,
 		result.Injection{Number: f.Number, Kind: string(f.Kind), Hosts: hosts, Began: f.Now()})
-	f.Troubles++
+	f.ActiveFaults++
 	inject(f)
-	f.Troubles--
-	f.Disturb(0)
+	f.ActiveFaults--
+	f.AllowFailures(0)
 	f.Result.Injections[at].Ended, f.Result.Injections[at].Hosts = f.Now(), append(hosts, f.alsoHit...)
 	f.Logf("fault", "ENDS %v", f.Fault)
 	f.clients.Burst()
@@ -280,8 +280,8 @@ func (f *fault) resolveTarget() (hosts []string) {
 		switch f.Target {
 		case plan.Previous:
 			return m != f.previous
-		case plan.Favourite:
-			return m != f.LastChoice(plan.StickyStreamBalancer)
+		case plan.StickyBackend:
+			return m != f.LastBackend(plan.StickyStreamBalancer)
 		case plan.First:
 			return m != members[0]
 		}

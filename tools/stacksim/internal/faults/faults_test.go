@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-func TestTheKindsThatSeedsDrawAreThoseThatCanBeInjected(t *testing.T) {
+func TestDrawnFaultKindsMatchInjectableKinds(t *testing.T) {
 	drawn, lasting := map[plan.Kind]bool{}, map[plan.Kind]bool{}
 	for seed := range uint64(1000) {
 		for _, f := range append(plan.Draw(seed).Faults, plan.DrawDiagnosis(seed).Faults...) {

@@ -106,7 +106,7 @@ func (f *fault) silenceLinks() {
 func (f *fault) resetLinks() {
 	const times = 3
 	directions := f.directions()
-	f.Disturb(f.Lasts)
+	f.AllowFailures(f.Duration)
 	for range times {
 		f.Logf("fault", "RESET %v", directions)
 		for _, m := range f.Members() {
@@ -117,7 +117,7 @@ func (f *fault) resetLinks() {
 		for _, d := range directions {
 			f.Network.Reset(d.from, d.to)
 		}
-		time.Sleep(f.Lasts / times)
+		time.Sleep(f.Duration / times)
 		f.clients.Burst()
 		time.Sleep(f.upTo(40 * time.Millisecond))
 	}

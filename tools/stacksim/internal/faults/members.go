@@ -37,7 +37,7 @@ func (f *fault) rejoin(m *world.Machine) {
 		return
 	}
 	// Skip a server that has taken part, because a second operator may have added it already.
-	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasTakenPart() {
+	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasVotedOrAcked() {
 		f.forgetRules(m)
 	}
 	byProgram := false
@@ -58,19 +58,19 @@ func (f *fault) rejoin(m *world.Machine) {
 // forgetRules has the operator try to add a server that is configured without access rules, and fix its settings a while later.
 func (f *fault) forgetRules(m *world.Machine) {
 	f.Result.Events["new servers without rules"]++
-	f.UnguardedUntil = math.MaxInt64
-	defer func() { f.UnguardedUntil = f.Now() }()
+	f.NoAccessRulesUntil = math.MaxInt64
+	defer func() { f.NoAccessRulesUntil = f.Now() }()
 	defer misconfigure(m, func(c *service.Config) { c.Access = "" })()
 	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
 	// Don't call [fault.waitOut], which may rehearse a recovery, because a server that was refused has no log to read.
-	f.Disturb(f.Lasts)
-	time.Sleep(f.Lasts)
+	f.AllowFailures(f.Duration)
+	time.Sleep(f.Duration)
 }
 
 // admit retries a membership command until it succeeds, and checks that a committed entry gave the server the role, or a vote.
-func (f *fault) admit(name string, m *world.Machine, part model.Part, do procedure) {
+func (f *fault) admit(name string, m *world.Machine, part model.Role, do procedure) {
 	reported := f.Model.ChangeMembers(name)
 	f.failToLoad(m, func() { _ = f.command(name, do) })
 	f.maybeRunSecondOperator(func(second *fault) error { return second.command(name, do) })
@@ -112,7 +112,7 @@ func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	m.FailsToLoad = true
 	endDiskFault := m.BeginDiskFault()
 	attempt()
-	if m.HasTakenPart() && !m.HasState {
+	if m.HasVotedOrAcked() && !m.HasState {
 		f.Result.Events["new servers that fail to load the state"]++
 		f.Evaluate(result.Members)
 		if f.Model.IsVoter(m.Self) {
@@ -121,7 +121,7 @@ func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	}
 	m.FailsToLoad = false
 	endDiskFault()
-	f.Disturb(0)
+	f.AllowFailures(0)
 }
 
 // prepareToRetire must be called before an address is lost permanently. If that address may be the only one that a client was
@@ -149,12 +149,12 @@ func (f *fault) failPermanently() {
 	}
 	if f.clients.AwaitService(); f.oneIn(2) {
 		f.remove(dead)
-		dead.Retire()
-		successor.Employ(id)
+		dead.Decommission()
+		successor.StartAsMember(id)
 		f.add(successor)
 	} else {
-		dead.Retire()
-		successor.Employ(id)
+		dead.Decommission()
+		successor.StartAsMember(id)
 		f.rejoin(successor)
 	}
 	release()
@@ -198,7 +198,7 @@ func (f *fault) addByProgram(m *world.Machine, id uint32) {
 }
 
 // byProgram attempts one membership change through package server, usually on the leader, and checks a reported success.
-func (f *fault) byProgram(name string, member raft.Member, part model.Part, do func(context.Context, *server.Server) error) {
+func (f *fault) byProgram(name string, member raft.Member, part model.Role, do func(context.Context, *server.Server) error) {
 	reported, anyone := f.Model.ChangeMembers(name), plan.OneOf(f.random, f.Members()...)
 	at := plan.OneOf(f.random, cmp.Or(f.Leader(), anyone), anyone)
 	at.RunInProcess(5*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
@@ -219,24 +219,24 @@ func (f *fault) move() {
 	from.ID = 0
 	if f.oneIn(3) {
 		f.Logf(from.Name, "DISK MOVED to %s", to.Name)
-		to.TakeDisk(from)
-		to.Employ(id)
+		to.CopyDiskFrom(from)
+		to.StartAsMember(id)
 		release()
 	} else {
-		to.Employ(id)
+		to.StartAsMember(id)
 		f.rejoin(to)
-		from.Employ(id)
+		from.StartAsMember(id)
 		release()
 		f.waitOut()
 	}
-	from.Retire()
+	from.Decommission()
 }
 
 // addAndRemove adds the spare machine to the cluster, and then removes a member, which keeps running for a while.
 func (f *fault) addAndRemove() {
 	f.prepareToRetire()
 	added, learner := f.Spare(), f.oneIn(2)
-	added.Employ(uint32(len(f.Machines) + f.Number))
+	added.StartAsMember(uint32(len(f.Machines) + f.Number))
 	if !learner && f.oneIn(2) {
 		f.joinBySettings(added, false)
 	}
@@ -259,14 +259,14 @@ func (f *fault) addAndRemove() {
 	}
 	f.remove(leaving)
 	f.waitOut()
-	leaving.Retire()
+	leaving.Decommission()
 }
 
 func (f *fault) remove(leaving *world.Machine) {
 	f.awaitSecondOperators()
-	defer f.Model.ChangeMembers("remove")(leaving.Self, model.Outsider)
+	defer f.Model.ChangeMembers("remove")(leaving.Self, model.NonMember)
 	if f.oneIn(3) {
-		f.byProgram("Remove", leaving.Self, model.Outsider, func(ctx context.Context, s *server.Server) error {
+		f.byProgram("Remove", leaving.Self, model.NonMember, func(ctx context.Context, s *server.Server) error {
 			return s.Remove(ctx, leaving.Self.ID)
 		})
 	}

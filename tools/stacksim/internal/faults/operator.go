@@ -72,7 +72,7 @@ func (f *fault) maybeRunSecondOperator(run func(*fault) error) {
 	if f.overlap == overlapNone || f.Plan.Diagnose || !f.oneIn(3) {
 		return
 	}
-	second := f.newFault(plan.Fault{Details: f.random.Uint64()})
+	second := f.newFault(plan.Fault{Seed: f.random.Uint64()})
 	second.isSecondOperator = true
 	f.secondCommands++
 	f.Result.Events["commands of a second operator"]++
@@ -85,7 +85,7 @@ func (f *fault) maybeRunSecondOperator(run func(*fault) error) {
 
 // planConcurrentProcedure sometimes has a second operator run an unrelated procedure while the first repairs the cluster.
 func (f *fault) planConcurrentProcedure() {
-	if f.overlap != overlapNonOperator || f.hasOtherProcedure || f.Kind == plan.Neglect {
+	if f.overlap != overlapNonOperator || f.hasOtherProcedure || f.Kind == plan.UnrepairedDamage {
 		return
 	}
 	f.maybeRunSecondOperator(func(second *fault) error {
@@ -151,7 +151,7 @@ func (f *fault) planPowerCut(running context.Context) {
 		if watched.AwaitDiskWrites(writes, 5*time.Second); running.Err() == nil {
 			f.Result.Events["power cuts during a backup, restore or recovery"]++
 			defer doAll(hit, (*world.Machine).PowerOff)()
-			f.Disturb(lasts)
+			f.AllowFailures(lasts)
 			time.Sleep(lasts)
 		}
 	})
@@ -168,13 +168,13 @@ func (f *fault) planCommandFault(running context.Context, process *seeded.Proces
 	happen := func() {
 		if stalls {
 			f.Logf("operator", "STALLS for %v", stall)
-			f.Disturb(stall)
+			f.AllowFailures(stall)
 			process.Pause(stall)
 			return
 		}
 		f.Logf("operator", "INTERRUPTED")
 		f.Result.Events["commands interrupted"]++
-		f.Disturb(0)
+		f.AllowFailures(0)
 		go kill()
 	}
 	if f.oneIn(3) {

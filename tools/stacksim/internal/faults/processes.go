@@ -38,7 +38,7 @@ func (f *fault) restart() {
 	for _, m := range f.servers {
 		stop := m.Stop
 		if !f.Plan.Diagnose && f.oneIn(2) {
-			stop = m.StopInHaste
+			stop = m.StopWithShortDeadline
 		}
 		all.Go(func() {
 			defer stop()()
@@ -65,7 +65,7 @@ func (f *fault) duringProcess(do func(*world.Process) (undo func())) {
 // pause simulates SIGSTOP: the clock keeps running, and the kernel still acknowledges incoming packets.
 func (f *fault) pause() {
 	f.duringProcess(func(p *world.Process) func() {
-		p.Pause(f.Lasts)
+		p.Pause(f.Duration)
 		return func() {}
 	})
 }
@@ -73,9 +73,9 @@ func (f *fault) pause() {
 // suspend is a pause during which the monotonic clock stands still, so that only the wall clock reveals the gap.
 func (f *fault) suspend() {
 	f.duringProcess(func(p *world.Process) func() {
-		p.Pause(f.Lasts + time.Microsecond)
+		p.Pause(f.Duration + time.Microsecond)
 		p.Clock.SetDrift(-999_999)
-		p.Clock.StepTimeOfDay(f.Lasts)
+		p.Clock.StepTimeOfDay(f.Duration)
 		return func() { p.Clock.SetDrift(0) }
 	})
 }
@@ -86,7 +86,7 @@ func (f *fault) driftClocks() {
 		f.stepTimeOfDay()
 		return
 	}
-	f.Model.SlewedUntil = max(f.Model.SlewedUntil, f.Now()+f.Lasts)
+	f.Model.ClockDriftUntil = max(f.Model.ClockDriftUntil, f.Now()+f.Duration)
 	f.duringProcess(func(p *world.Process) func() {
 		p.Clock.SetDrift(plan.OneOf(f.random, -200_000, -500, 500, 200_000))
 		return func() { p.Clock.SetDrift(0) }
@@ -96,9 +96,9 @@ func (f *fault) driftClocks() {
 // upgrade restarts servers with the new binary, one after the other. The operator may try to finalize the upgrade too early.
 func (f *fault) upgrade() {
 	for _, m := range f.servers {
-		m.Held = false
+		m.RunsOldBinary = false
 		plan.OneOf(f.random, m.Stop, m.Kill)()()
-		if time.Sleep(f.upTo(f.Lasts) / 2); f.oneIn(3) {
+		if time.Sleep(f.upTo(f.Duration) / 2); f.oneIn(3) {
 			f.finalize()
 		}
 	}
@@ -109,7 +109,7 @@ func (f *fault) upgrade() {
 func (f *fault) diverge() {
 	m := f.servers[0]
 	m.BadData = true
-	m.Process.Program.Diverge()
+	m.Process.StateMachine.Diverge()
 	f.awaitRefusal(m, server.ErrDiverged)
 	f.expectRecoveryWarning(m, "had diverged")
 	f.waitOut()
@@ -123,11 +123,11 @@ func (f *fault) runForeignServer() {
 
 	m := f.servers[0]
 	defer m.Kill()()
-	f.StrangerUntil = math.MaxInt64
-	defer func() { f.StrangerUntil = f.Now() }()
-	stranger := m.Stranger()
-	stranger.Employ(m.ID)
-	defer stranger.Retire()
+	f.ForeignServerUntil = math.MaxInt64
+	defer func() { f.ForeignServerUntil = f.Now() }()
+	stranger := m.NewForeignMachine()
+	stranger.StartAsMember(m.ID)
+	defer stranger.Decommission()
 	creation := &api.BootstrapRequest{Cluster: ^f.Cluster, Id: m.ID, Members: []*api.Member{{Id: m.ID, Incarnation: 1}}}
 	f.Await(result.Recovers, "the stranger's cluster", func() error {
 		_, err := stranger.Metrics()
@@ -138,7 +138,7 @@ func (f *fault) runForeignServer() {
 	})
 	f.waitOut()
 	now := world.Must(stranger.Process.Service.Cluster().Status(context.Background(), &api.StatusRequest{}))
-	if p := stranger.Process.Program; p.Machine != nil {
+	if p := stranger.Process.StateMachine; p.Machine != nil {
 		now.Revision = p.Keys(true).Revision
 	}
 	f.Evaluate(result.OneCluster)
@@ -179,11 +179,11 @@ func (f *fault) overload() {
 		}
 		all.Go(func() {
 			m.ApplyDelay += usual
-			m.RunInProcess(f.Lasts, func(ctx context.Context, s *service.Service, _ *service.Config) { _ = s.Lead(ctx, crowd) })
+			m.RunInProcess(f.Duration, func(ctx context.Context, s *service.Service, _ *service.Config) { _ = s.Lead(ctx, crowd) })
 			m.ApplyDelay -= usual
 		})
 	}
-	f.Disturb(f.Lasts)
+	f.AllowFailures(f.Duration)
 	all.Wait()
 }
 
@@ -195,10 +195,10 @@ func (f *fault) slowCalls() {
 		for _, m := range f.servers {
 			m.SlowCalls = maps.Clone(slow)
 		}
-		f.Unsettle(time.Duration(len(slow)+3) * delay)
+		f.AllowDelays(time.Duration(len(slow)+3) * delay)
 		for range 2 {
 			f.clients.AwaitService()
-			f.clients.Ask(context.Background(), plan.GoClient, 0)
+			f.clients.SendSlowQuery(context.Background(), plan.GoClient, 0)
 			f.servers[0].Compact()
 			time.Sleep(delay)
 		}

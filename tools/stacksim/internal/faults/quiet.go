@@ -26,17 +26,17 @@ const (
 // inQuiet calls do while the cluster is healthy and the callers are paused. It first resets all connections, because an earlier
 // fault may have left some of them silently dead.
 func (f *fault) inQuiet(do func()) {
-	defer f.clients.Hush()()
+	defer f.clients.PauseCallers()()
 	f.clients.AwaitService()
 	f.resetAll()
-	troubles := f.Troubles
-	f.Troubles, f.Quiet = 0, true
+	troubles := f.ActiveFaults
+	f.ActiveFaults, f.Quiet = 0, true
 	time.Sleep(reportTime)
 	f.AwaitHealth()
 	f.clients.AwaitService()
 	f.Logf("fault", "QUIET")
 	do()
-	f.Troubles, f.Quiet = troubles, false
+	f.ActiveFaults, f.Quiet = troubles, false
 }
 
 // demandService demands that a cluster without faults responds promptly and keeps its leader. It may then test a failover.
@@ -44,18 +44,18 @@ func (f *fault) demandService() {
 	term := f.highestTerm()
 	for range 6 {
 		f.setTraps(false)
-		f.clients.Round(workload.Demand{Within: promptTime})
+		f.clients.QuietRound(workload.RoundLimit{Within: promptTime})
 	}
-	if f.clients.HandOver(handOverTime); f.oneIn(4) {
-		f.clients.Flood()
+	if f.clients.CheckLockHandover(handOverTime); f.oneIn(4) {
+		f.clients.WriteExpiringKeys()
 	}
 	if len(f.Plan.Load.TTLs) > 0 { // Stay idle for a while, so that the model checks that keys expire without any traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
 	if f.Plan.Cluster.Machine != plan.Store {
 		// The panic counts as a fault, because the server may rightly report it together with earlier failures.
-		f.Unsettle(time.Second)
-		f.clients.AskForPanic()
+		f.AllowDelays(time.Second)
+		f.clients.SendPanickingQuery()
 	}
 	f.misleadMinority()
 	if now := f.highestTerm(); now != term {
@@ -77,21 +77,21 @@ func (f *fault) quiet() {
 
 // failOver takes a server out of a quiet cluster, and demands that clients are served in time without it.
 func (f *fault) failOver(m *world.Machine) {
-	d, end := workload.Demand{Within: workload.FailoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
+	d, end := workload.RoundLimit{Within: workload.FailoverTime, AfterFailover: true}, plan.OneOf(f.random, m.Kill, m.Stop)
 	if f.oneIn(3) {
-		d.Within, d.Silent, end = silenceTime, true, m.PowerOff
+		d.Within, d.AfterPowerLoss, end = silenceTime, true, m.PowerOff
 	}
 	leaderless := successionTime
-	if f.Plan.Cluster.Leases || d.Silent {
+	if f.Plan.Cluster.Leases || d.AfterPowerLoss {
 		leaderless += electionTimeout
 	}
 	f.running.Go(func() { f.expectSuccessor(leaderless) })
 	f.setTraps(false)
-	f.Troubles++
+	f.ActiveFaults++
 	defer end()()
-	f.Troubles--
+	f.ActiveFaults--
 	for range 3 {
-		f.clients.Round(d)
+		f.clients.QuietRound(d)
 	}
 	f.clients.AwaitService()
 }
@@ -119,38 +119,38 @@ func (f *fault) misleadMinority() {
 			f.Network.Reset(m.Host, other.Host)
 		}
 	}
-	f.Disturb(time.Second)
+	f.AllowFailures(time.Second)
 	time.Sleep(time.Second)
 }
 
 // sendSlowQueries keeps a custom state machine busy with slow queries. If each query takes less than callTimeMax, the leader must
-// stay, and otherwise another server must take over. With QueriesBeside, the queries must not delay a write.
+// stay, and otherwise another server must take over. With ConcurrentQueries, the queries must not delay a write.
 func (f *fault) sendSlowQueries() {
 	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
 	via := plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP)
-	before, within := f.CostlyQueries, time.Duration(count)*cost+workload.FailoverTime
+	before, within := f.SlowQueries, time.Duration(count)*cost+workload.FailoverTime
 	if f.Plan.Cluster.Servers >= 3 && f.oneIn(3) {
 		cost, count, within = 2*callTimeMax, 1, callTimeMax+silenceTime
 	}
-	if f.Plan.Cluster.QueriesBeside {
+	if f.Plan.Cluster.ConcurrentQueries {
 		within = handOverTime
 	}
 	f.Logf("fault", "ASKS %d questions that take %v, by %s", count, cost, via)
-	f.CostlyUntil = time.Now().Add(time.Duration(count)*cost + time.Second)
-	ctx, cancel := context.WithDeadline(context.Background(), f.CostlyUntil)
+	f.SlowQueriesUntil = time.Now().Add(time.Duration(count)*cost + time.Second)
+	ctx, cancel := context.WithDeadline(context.Background(), f.SlowQueriesUntil)
 	defer cancel()
 	for range count {
-		f.running.Go(func() { f.clients.Ask(ctx, via, cost) })
+		f.running.Go(func() { f.clients.SendSlowQuery(ctx, via, cost) })
 	}
 	time.Sleep(100 * time.Millisecond)
 	err := f.clients.Write(context.Background(), plan.GoClient, 0, within)
 	<-ctx.Done()
-	switch worked := f.CostlyQueries - before; {
+	switch worked := f.SlowQueries - before; {
 	case err != nil:
 		f.Fail(result.Prompt, "a write has failed beside a question of %v: %v", cost, err)
 	case worked > 1 && count == 1:
 		f.Fail(result.Prompt, "one question of %v has occupied %d machines", cost, worked)
-	case (cost < callTimeMax || f.Plan.Cluster.QueriesBeside) && f.highestTerm() != term:
+	case (cost < callTimeMax || f.Plan.Cluster.ConcurrentQueries) && f.highestTerm() != term:
 		f.Fail(result.SlowStable, "%d calls of %v have deposed the leader", count, cost)
 	}
 }

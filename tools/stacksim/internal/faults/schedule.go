@@ -33,7 +33,7 @@ type schedule struct {
 
 func (f *fault) newSchedule() *schedule {
 	keepFor := time.Duration(plan.OneOf(f.random, 0, 3, 10)) * backupInterval
-	return &schedule{disk: memfs.New(f.Details), keepFor: keepFor, reported: map[string]uint64{}}
+	return &schedule{disk: memfs.New(f.Seed), keepFor: keepFor, reported: map[string]uint64{}}
 }
 
 // run takes scheduled backups in a server's process until the context ends.
@@ -98,7 +98,7 @@ func (f *fault) scheduleBackups() {
 	meanwhile := f.stepTimeOfDay
 	f.Await(result.ReportsTrue, "a scheduled backup", func() error {
 		s := f.newSchedule()
-		if f.followSchedule(s, f.Lasts+3*backupInterval, meanwhile); len(s.reported) == 0 {
+		if f.followSchedule(s, f.Duration+3*backupInterval, meanwhile); len(s.reported) == 0 {
 			meanwhile = func() {}
 			f.includeOldLeader()
 			return errors.New("no server has taken one")
@@ -110,7 +110,7 @@ func (f *fault) scheduleBackups() {
 // includeOldLeader makes the leader take backups if it is older than 0.8.0. Such a leader can't tell the followers that it has no
 // schedule, so no follower would step in.
 func (f *fault) includeOldLeader() {
-	if leader := f.Leader(); leader != nil && f.Plan.Cluster.Held != 0 {
+	if leader := f.Leader(); leader != nil && f.Plan.Cluster.OldBinaries != 0 {
 		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoreFeatureLevel {
 			f.servers = append(without(f.servers, leader), leader)
 		}

@@ -17,7 +17,7 @@ import (
 // crashRepeatedly simulates a crash loop, such as a memory limit that is too low would cause.
 func (f *fault) crashRepeatedly() {
 	for range 3 + f.random.IntN(4) {
-		f.Disturb(5 * time.Second)
+		f.AllowFailures(5 * time.Second)
 		release := f.servers[0].Kill()
 		time.Sleep(f.upTo(time.Second))
 		release()
@@ -41,14 +41,14 @@ func (f *fault) fillQuota() {
 }
 
 func (f *fault) useExpiredCertificate() {
-	f.readAs(f.TenantTLS(&model.Holder{Names: []string{world.ClientName}}))
+	f.readAs(f.TenantTLS(&model.Identity{Names: []string{world.ClientName}}))
 }
 
 func (f *fault) useUnlistedName() { f.readAs(f.TLS("unlisted")) }
 
 func (f *fault) readAs(settings *tls.Config) {
 	f.alsoHit = hostsOf(f.Members())
-	read, end := f.clients.Reader(settings, plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP), monitorTimeout)
+	read, end := f.clients.NewReader(settings, plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP), monitorTimeout)
 	defer end()
 	f.request(read)
 }
@@ -74,7 +74,7 @@ func (f *fault) swapPeerCertificate() {
 func (f *fault) misstatePeerAddress() {
 	host := f.host
 	if f.oneIn(3) {
-		host, f.Lasts = f.Spare().Host, f.Lasts+20*time.Second
+		host, f.Duration = f.Spare().Host, f.Duration+20*time.Second
 		defer f.Spare().PowerOff()()
 	}
 	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.Advertise = host + ":1" })()
@@ -84,7 +84,7 @@ func (f *fault) misstatePeerAddress() {
 // misstateAddress makes a server advertise a wrong client address, and makes it the leader, because only then do requests suffer.
 func (f *fault) misstateAddress() {
 	closedPort, otherServer := f.host+":1", without(f.Members(), f.servers[0])[0].Address()
-	wrong := plan.OneOf(f.random, closedPort, f.Entrances(plan.Balancer)[0], otherServer)
+	wrong := plan.OneOf(f.random, closedPort, f.Endpoints(plan.Balancer)[0], otherServer)
 	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.ClientAddress = wrong })()
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, f.servers[0].ID))

@@ -102,10 +102,10 @@ func (in *injector) failCaller(site *probe.Site) {
 	if strings.HasPrefix(site.File, "internal/ops/") {
 		host = operatorHost
 	}
-	in.Disturb(0)
+	in.AllowFailures(0)
 	in.sites.running.Go(func() { // Use another goroutine, because the goroutine at the site may hold a needed lock.
 		if host == "" {
-			in.clients.GiveUp()
+			in.clients.CancelCalls()
 			return
 		}
 		in.Logf("fault", "RESETS %s at %s:%d", host, site.File, site.Line)
@@ -119,7 +119,7 @@ func (in *injector) failCaller(site *probe.Site) {
 
 func (in *injector) stall(duration time.Duration) {
 	in.Result.Events["long stalls and faults at sites"]++
-	in.Disturb(duration)
+	in.AllowFailures(duration)
 	if end := time.Now().Add(duration); end.After(in.StallEnd) {
 		in.StallEnd = end
 	}
@@ -155,8 +155,8 @@ var strikes = []struct {
 // strike starts a random fault, usually at m, and at the leader if m is nil. Unless atOnce is set, it first holds some requests.
 func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) {
 	chosen := seeded.OneOf(strikes...)
-	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Details: rand.Uint64()})
-	f.Lasts = f.upTo(200*time.Millisecond, 2*time.Second)
+	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Seed: rand.Uint64()})
+	f.Duration = f.upTo(200*time.Millisecond, 2*time.Second)
 	in.sites.running.Go(func() {
 		if m == nil || f.oneIn(4) {
 			f.resolveTarget()
@@ -166,11 +166,11 @@ func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) 
 		if !atOnce {
 			f.holdRequests()
 		}
-		f.Logf("fault", "STRIKES %s with %s, for %v", f.servers[0].Name, f.Kind, f.Lasts)
+		f.Logf("fault", "STRIKES %s with %s, for %v", f.servers[0].Name, f.Kind, f.Duration)
 		f.clients.Burst()
-		f.Troubles++
+		f.ActiveFaults++
 		chosen.inject(f)
-		f.Troubles--
+		f.ActiveFaults--
 	})
-	return f.Lasts
+	return f.Duration
 }

@@ -26,7 +26,7 @@ const (
 // symptomsOf returns server states and problems, at least one of which the status must report for a server with the hardship.
 func symptomsOf(h plan.Hardship) []string {
 	switch h.Kind {
-	case plan.Crash, plan.PowerCut, plan.Restart, plan.Pause, plan.Renumber:
+	case plan.Crash, plan.PowerCut, plan.Restart, plan.Pause, plan.AddressChange:
 		return []string{string(clusterview.Silent)}
 	case plan.HungDisk:
 		return []string{protocol.HungDisk}
@@ -38,7 +38,7 @@ func symptomsOf(h plan.Hardship) []string {
 		return []string{string(clusterview.CutOff), problems.NoLink.Name}
 	case plan.ClosedPort:
 		return []string{string(clusterview.Unreachable), problems.NoLink.Name}
-	case plan.LastingCut:
+	case plan.Partition:
 		if h.Target != plan.Client {
 			return []string{problems.NoLink.Name}
 		}
@@ -76,8 +76,8 @@ func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
 // expectRefusalsReported sends requests to a server until it either stops refusing them or reports failing-requests.
 func (f *fault) expectRefusalsReported(m *world.Machine) {
 	for began := f.Now(); f.clients.IsRefusedBy(m); time.Sleep(time.Second) {
-		f.Excuse()
-		if m.Lists(problems.FailingRequests) {
+		f.RestartAwaitTimeout()
+		if m.ReportsProblem(problems.FailingRequests) {
 			f.Evaluate(result.ShowsSymptoms)
 			return
 		}
@@ -94,15 +94,15 @@ func (f *fault) expectWarning() {
 		return
 	}
 	f.Evaluate(result.ShowsSymptoms)
-	if level, summary := now.Health(); level == clusterview.Healthy && f.clients.Failing() != "" {
-		f.Fail(result.ShowsSymptoms, "%s keeps failing, and the status says %q", f.clients.Failing(), summary)
+	if level, summary := now.Health(); level == clusterview.Healthy && f.clients.WaitingApplication() != "" {
+		f.Fail(result.ShowsSymptoms, "%s keeps failing, and the status says %q", f.clients.WaitingApplication(), summary)
 	}
 }
 
 // expectNoWarning demands that the status drops its warnings after a repair.
 func (f *fault) expectNoWarning() {
 	for _, m := range f.Members() {
-		if m.Lists(problems.UnsavedState) { // Take a snapshot, because only a successful snapshot clears this warning.
+		if m.ReportsProblem(problems.UnsavedState) { // Take a snapshot, because only a successful snapshot clears this warning.
 			m.Compact()
 		}
 	}
@@ -122,7 +122,7 @@ func isNotAboutRequests(f clusterview.Finding) bool { return f.Kind != problems.
 func (f *fault) awaitStatus(limit time.Duration, wrong string, isWanted func(*clusterview.Status) bool) {
 	f.Evaluate(result.ShowsSymptoms)
 	for end := f.Now() + limit; ; time.Sleep(pollInterval) {
-		f.Excuse()
+		f.RestartAwaitTimeout()
 		isLast := f.Now() > end
 		now, err := f.status()
 		switch {

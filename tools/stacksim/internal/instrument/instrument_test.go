@@ -15,13 +15,13 @@ func TestSitesAndLimitsAreAddedWithoutMovingALine(t *testing.T) {
 	}
 }
 
-func TestALimitThatThePackageLacksIsAnError(t *testing.T) {
+func TestUnknownLimitIsAnError(t *testing.T) {
 	if _, err := (&packageEditor{folder: "service/internal/operations"}).limits(); err == nil {
 		t.Error("got no error, want one")
 	}
 }
 
-func TestTheProductHasAllLimits(t *testing.T) {
+func TestEveryLimitExistsInTheProduct(t *testing.T) {
 	if err := Add(map[string][]byte{}, "../../../.."); err != nil {
 		t.Errorf("got %v, want no error", err)
 	}

@@ -17,14 +17,14 @@ type Grant struct {
 	Writes       bool
 }
 
-// A Holder is a client's identity: the names in its certificates, and the time at which its last certificate expires.
-type Holder struct {
+// An Identity holds the names in a client's certificates, and the time at which its last certificate expires.
+type Identity struct {
 	Names []string
 	Until time.Duration
 }
 
-// A Need is a permission that a request requires: to read or write a key, or all keys with the prefix Key.
-type Need struct {
+// A Permission is the right to read or write a key, or all keys with the prefix Key.
+type Permission struct {
 	Key    string
 	Writes bool
 }
@@ -35,16 +35,18 @@ type ruleSet struct {
 	until  time.Duration
 }
 
-// Rule records that the servers are about to receive new access rules.
-func (m *Model) Rule(grants []Grant) { m.ruleSets = append(m.ruleSets, ruleSet{grants, math.MaxInt64}) }
+// BeginRuleChange records that the servers are about to receive new access rules.
+func (m *Model) BeginRuleChange(grants []Grant) {
+	m.ruleSets = append(m.ruleSets, ruleSet{grants, math.MaxInt64})
+}
 
-// Rulings returns the number of versions of the access rules so far.
-func (m *Model) Rulings() int { return len(m.ruleSets) }
+// RuleVersions returns the number of versions of the access rules so far.
+func (m *Model) RuleVersions() int { return len(m.ruleSets) }
 
-// RulesArrived records that all servers have loaded the latest access rules, so the previous rules no longer apply.
-func (m *Model) RulesArrived() { m.ruleSets[len(m.ruleSets)-2].until = m.judge.Now() }
+// EndRuleChange records that all servers have loaded the latest access rules, so the previous rules no longer apply.
+func (m *Model) EndRuleChange() { m.ruleSets[len(m.ruleSets)-2].until = m.reporter.Now() }
 
-func (r ruleSet) allows(h *Holder, needs []Need) bool {
+func (r ruleSet) allows(h *Identity, needs []Permission) bool {
 	own := slices.DeleteFunc(slices.Clone(r.grants), func(g Grant) bool { return !slices.Contains(h.Names, g.Name) })
 	for _, n := range needs {
 		covers := func(g Grant) bool { return strings.HasPrefix(n.Key, g.Prefix) && (g.Writes || !n.Writes) }
@@ -56,19 +58,19 @@ func (r ruleSet) allows(h *Holder, needs []Need) bool {
 }
 
 // MayAllow reports whether any server could have granted the permissions at or after the time since. A nil holder has all permissions.
-func (m *Model) MayAllow(h *Holder, since time.Duration, needs ...Need) bool {
+func (m *Model) MayAllow(h *Identity, since time.Duration, needs ...Permission) bool {
 	return h == nil || since <= h.Until &&
 		slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && r.allows(h, needs) })
 }
 
 // MayForbid reports whether any server could have denied the permissions. While rules change, MayAllow may be true as well.
-func (m *Model) MayForbid(h *Holder, since time.Duration, needs ...Need) bool {
+func (m *Model) MayForbid(h *Identity, since time.Duration, needs ...Permission) bool {
 	return h != nil && slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && !r.allows(h, needs) })
 }
 
 // CheckAllowed checks that a client that got a response had permission at some time after its call began. If the response shows a
 // revision that was written later, the client must still have had permission when that revision was written.
-func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision uint64, needs ...Need) {
+func (m *Model) CheckAllowed(what any, h *Identity, since time.Duration, revision uint64, needs ...Permission) {
 	if h == nil {
 		return
 	}
@@ -78,30 +80,30 @@ func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision 
 		since = max(since, steps[at].at)
 	}
 	if !m.MayAllow(h, since, needs...) {
-		m.judge.Fail(result.Access, "%v was answered, though %+v has not been allowed %+v since %v", what, *h, needs, since)
+		m.reporter.Fail(result.Access, "%v was answered, though %+v has not been allowed %+v since %v", what, *h, needs, since)
 	}
 }
 
-// Needs returns the permissions that a request requires.
-func (r *Request) Needs() (needs []Need) {
+// Permissions returns the permissions that a request requires.
+func (r *Request) Permissions() (needs []Permission) {
 	if wanted := r.Range; r.Command == nil && wanted.After > wanted.Prefix && !strings.HasPrefix(wanted.After, wanted.Prefix) {
 		return nil // No key lies in the range.
 	}
 	if r.Command == nil {
-		return []Need{{Key: cmp.Or(r.Range.Key, r.Range.Prefix)}}
+		return []Permission{{Key: cmp.Or(r.Range.Key, r.Range.Prefix)}}
 	}
 	for _, c := range r.Command.If {
-		needs = append(needs, Need{c.Key, r.Command.Kind == Renew})
+		needs = append(needs, Permission{c.Key, r.Command.Kind == Renew})
 	}
 	for _, c := range r.Command.Then {
-		needs = append(needs, Need{c.Key, true})
+		needs = append(needs, Permission{c.Key, true})
 	}
 	return needs
 }
 
 // checkSender checks that at least one of the senders of an executed command had permission for the command.
 func (m *Model) checkSender(history *commandHistory, s *step) {
-	if !slices.ContainsFunc(history.senders, func(r *Request) bool { return m.MayAllow(r.Holder, r.Began, r.Needs()...) }) {
-		m.judge.Fail(result.Access, "entry %d has carried out what was not allowed: %v", s.index, history.senders)
+	if !slices.ContainsFunc(history.senders, func(r *Request) bool { return m.MayAllow(r.Identity, r.Began, r.Permissions()...) }) {
+		m.reporter.Fail(result.Access, "entry %d has carried out what was not allowed: %v", s.index, history.senders)
 	}
 }

@@ -35,36 +35,36 @@ type step struct {
 	entry
 	effect
 	store      Store
-	at, served time.Duration // These are the time and the value of Model.Served when the entry was first applied.
+	at, served time.Duration // These are the time and the value of Model.HealthyTime when the entry was first applied.
 	// first names the first server that reached this state. All other servers must match that server's checksums in hidden.
 	first  string
-	hidden Hidden
+	hidden InternalState
 	// isSkipped says that a snapshot of the initial state covers the entry, and that no server has applied the entry yet.
 	isSkipped bool
 }
 
 // A Replica describes the replicated state of one server, for comparison with the model.
 type Replica struct {
-	Name             string
-	Cluster, Index   uint64
-	Release, Version uint32
+	Name                  string
+	Cluster, Index        uint64
+	FeatureLevel, Version uint32
 	// Keys holds all of the server's keys, or is nil if they were not sampled for this check.
 	Keys *Page
 
-	Hidden Hidden
+	Internal InternalState
 	// Began is the time at which the server last started or loaded a snapshot.
 	Began time.Duration
 }
 
-// Hidden holds checksums of the replicated state that clients can't read.
-type Hidden struct {
+// InternalState holds checksums of the replicated state that clients can't read.
+type InternalState struct {
 	Metadata, Sessions uint32
 	Digests            uint32 // Digests also covers each session's last command, which earlier feature levels omit from snapshots.
 }
 
 func (c *cluster) begin(index uint64, s Store) {
 	c.machine = machine{settings: &c.settings, store: s}
-	c.steps = []*step{{entry: entry{index: index}, store: s, at: c.judge.Now(), served: c.Served}}
+	c.steps = []*step{{entry: entry{index: index}, store: s, at: c.reporter.Now(), served: c.HealthyTime}}
 }
 
 func (c *cluster) last() *step { return c.steps[len(c.steps)-1] }
@@ -81,9 +81,9 @@ func (c *cluster) step(index uint64) *step {
 func (m *Model) clusterOf(r *Replica) *cluster {
 	c := m.present()
 	if c.number = cmp.Or(c.number, r.Cluster); c.number != r.Cluster {
-		m.judge.Fail(result.OneCluster, "%s applies the log of cluster %016x, beside %016x", r.Name, r.Cluster, c.number)
+		m.reporter.Fail(result.OneCluster, "%s applies the log of cluster %016x, beside %016x", r.Name, r.Cluster, c.number)
 	}
-	c.release, c.version = max(c.release, r.Release), max(c.version, r.Version)
+	c.release, c.version = max(c.release, r.FeatureLevel), max(c.version, r.Version)
 	return c
 }
 
@@ -96,7 +96,7 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	c.skipTo(r.Index)
 	s := c.step(r.Index)
 	if s == nil {
-		m.judge.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
+		m.reporter.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
 		return
 	}
 	if s.isSkipped { // No server has applied the entry, so only the snapshot reveals its term.
@@ -111,7 +111,7 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 func (c *cluster) skipTo(index uint64) {
 	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
 		skipped := &step{entry: entry{index: c.last().index + 1}, isSkipped: true}
-		skipped.store, skipped.at, skipped.served = c.machine.store, c.judge.Now(), c.Served
+		skipped.store, skipped.at, skipped.served = c.machine.store, c.reporter.Now(), c.HealthyTime
 		c.steps = append(c.steps, skipped)
 	}
 }
@@ -120,13 +120,13 @@ func (c *cluster) skipTo(index uint64) {
 // above the revisions of the lost cluster. first is the index of the first snapshot that a server loaded.
 func (c *cluster) restore(first uint64) {
 	backup := c.origin.Backup
-	c.judge.Evaluate(result.RevisionsRise)
+	c.reporter.Evaluate(result.RevisionsRise)
 	if lost := c.origin.Time.UnixMicro(); int64(first) < lost {
-		c.judge.Fail(result.RevisionsRise, "a cluster that was lost at microsecond %d continues at %d", lost, first)
+		c.reporter.Fail(result.RevisionsRise, "a cluster that was lost at microsecond %d continues at %d", lost, first)
 	}
 	if c.origin.Kind == Renumbered {
 		if first < c.earlierRevision {
-			c.judge.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.earlierRevision)
+			c.reporter.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.earlierRevision)
 		}
 		backup = Page{Revision: first}
 		for _, item := range c.origin.Backup.Items {
@@ -144,7 +144,7 @@ func (c *cluster) restore(first uint64) {
 func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	c := m.clusterOf(r)
 	if c.step(r.Index) == nil || uint64(e.Index) != r.Index+1 {
-		m.judge.Fail(result.Linearizable, "%s applies entry %d after entry %d", r.Name, e.Index, r.Index)
+		m.reporter.Fail(result.Linearizable, "%s applies entry %d after entry %d", r.Name, e.Index, r.Index)
 	}
 	if r.Index == c.last().index {
 		c.advance(r, m.settings.decodeEntry(e))
@@ -155,7 +155,7 @@ func (m *Model) Applying(r *Replica, e *raft.Entry) {
 		s.entry, s.isSkipped = m.settings.decodeEntry(e), false
 	}
 	if s.term != uint64(e.Term) || s.sum != checksumOf(e) {
-		m.judge.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
+		m.reporter.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
 			s.index, m.settings.decodeEntry(e).command, e.Term, r.Name, s.command, s.term, s.first)
 	}
 }
@@ -165,10 +165,10 @@ func (m *Model) Applied(r *Replica, reply []byte) {
 	c := m.clusterOf(r)
 	s := c.step(r.Index)
 	if s.command != nil {
-		m.judge.Evaluate(s.rule())
+		m.reporter.Evaluate(s.rule())
 	}
 	if !bytes.Equal(reply, s.reply) {
-		m.judge.Fail(s.rule(), "%s answers entry %d, %v, with %.40q, and the model with %.40q",
+		m.reporter.Fail(s.rule(), "%s answers entry %d, %v, with %.40q, and the model with %.40q",
 			r.Name, s.index, s.command, reply, s.reply)
 	}
 	c.compare(r, s, "applying")
@@ -192,16 +192,16 @@ func (s *step) rule() result.Rule {
 // advance applies a new entry to the model, and checks that the entry's command was allowed to take effect.
 func (c *cluster) advance(r *Replica, e entry) {
 	before := c.machine.store
-	s := &step{entry: e, effect: c.machine.apply(&e), at: c.judge.Now(), served: c.Served}
+	s := &step{entry: e, effect: c.machine.apply(&e), at: c.reporter.Now(), served: c.HealthyTime}
 	s.store = c.machine.store
 	c.steps, c.events = append(c.steps, s), append(c.events, s.events...)
-	c.hasOldSessions = c.hasOldSessions || e.opens && r.Release < protocol.CoordinationFeatureLevel
+	c.hasOldSessions = c.hasOldSessions || e.opens && r.FeatureLevel < protocol.CoordinationFeatureLevel
 	if !s.executed {
 		return
 	}
-	if release, version := c.settings.Needs(e.command); release > r.Release || version > r.Version {
-		c.judge.Fail(result.ReplicasEqual, "entry %d is %v, which members of release %d and version %d can't apply",
-			e.index, e.command, r.Release, r.Version)
+	if release, version := c.settings.RequiredVersions(e.command); release > r.FeatureLevel || version > r.Version {
+		c.reporter.Fail(result.ReplicasEqual, "entry %d is %v, which members of release %d and version %d can't apply",
+			e.index, e.command, r.FeatureLevel, r.Version)
 	}
 	c.checkExpiry(r, before, s)
 	requested := c.checkCause(before, s)
@@ -215,26 +215,26 @@ func (c *cluster) advance(r *Replica, e entry) {
 // compare checks a server's keys against the model, and its hidden state against the first server that reached the step.
 func (c *cluster) compare(r *Replica, s *step, doing string) {
 	if r.Keys != nil {
-		c.judge.Evaluate(result.ReplicasEqual)
+		c.reporter.Evaluate(result.ReplicasEqual)
 	}
 	if r.Keys != nil && !s.store.shows(Range{}, r.Keys) {
-		c.judge.Fail(result.ReplicasEqual, "%s is wrong after %s entry %d, %v: %s",
+		c.reporter.Fail(result.ReplicasEqual, "%s is wrong after %s entry %d, %v: %s",
 			r.Name, doing, s.index, s.command, difference(*r.Keys, s.store.Read(Range{})))
 	}
 	if s.first == "" {
-		s.first, s.hidden = r.Name, r.Hidden
+		s.first, s.hidden = r.Name, r.Internal
 	}
 	if !c.KeepsDigests() {
-		r.Hidden.Digests = s.hidden.Digests
+		r.Internal.Digests = s.hidden.Digests
 	}
-	if r.Hidden != s.hidden {
-		c.judge.Fail(result.ReplicasEqual, "after %s entry %d, %s has %+v, and %s had %+v",
-			doing, s.index, r.Name, r.Hidden, s.first, s.hidden)
+	if r.Internal != s.hidden {
+		c.reporter.Fail(result.ReplicasEqual, "after %s entry %d, %s has %+v, and %s had %+v",
+			doing, s.index, r.Name, r.Internal, s.first, s.hidden)
 	}
 }
 
-// Holds reports whether log, which starts after the snapshot's index, contains every applied entry up to the index upTo.
-func (m *Model) Holds(snapshot uint64, log []raft.Entry, upTo uint64) bool {
+// ContainsApplied reports whether log, which starts after the snapshot's index, contains every applied entry up to the index upTo.
+func (m *Model) ContainsApplied(snapshot uint64, log []raft.Entry, upTo uint64) bool {
 	for index := snapshot + 1; index <= upTo && m.present().step(index) != nil; index++ {
 		at, s := int(index-snapshot-1), m.present().step(index)
 		if at >= len(log) || !s.isSkipped && (uint64(log[at].Term) != s.term || checksumOf(&log[at]) != s.sum) {
@@ -244,8 +244,8 @@ func (m *Model) Holds(snapshot uint64, log []raft.Entry, upTo uint64) bool {
 	return true
 }
 
-// Recovered checks the keys that a disaster recovery built from a snapshot and the log after it. The log may be uncommitted.
-func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Page) {
+// CheckRecovery checks the keys that a disaster recovery built from a snapshot and the log after it. The log may be uncommitted.
+func (m *Model) CheckRecovery(name string, snapshot uint64, log []raft.Entry, got Page) {
 	c := m.present()
 	if c.step(snapshot) == nil { // The server had not yet loaded the backup from which its cluster was restored.
 		return
@@ -258,7 +258,7 @@ func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Pa
 		replayed.apply(new(m.settings.decodeEntry(&log[i])))
 	}
 	if !replayed.store.shows(Range{}, &got) {
-		m.judge.Fail(result.Durable, "a recovery misreads the snapshot of entry %d and %d further entries at %s: %s",
+		m.reporter.Fail(result.Durable, "a recovery misreads the snapshot of entry %d and %d further entries at %s: %s",
 			snapshot, len(log), name, difference(got, replayed.store.Read(Range{})))
 	}
 }
@@ -271,8 +271,8 @@ func (m *Model) TermOf(index uint64) uint64 {
 	return 0
 }
 
-// Repetitions counts the duplicates of a put that reached the log, and that a session prevented from being executed again.
-func (m *Model) Repetitions(put *Command) (count int) {
+// Duplicates counts the duplicates of a put that reached the log, and that a session prevented from being executed again.
+func (m *Model) Duplicates(put *Command) (count int) {
 	for _, s := range m.present().steps {
 		if s.inSession && !s.executed && s.reply[0] != sessionEnded && slices.Equal(s.command.Then, put.Then) {
 			count++

@@ -40,7 +40,7 @@ type Condition struct {
 	Revision uint64
 }
 
-// A Change puts or deletes a key. Value holds the [Label] of the value.
+// A Change puts or deletes a key. Value holds the [Fingerprint] of the value.
 type Change struct {
 	Key, Value string
 	Delete     bool
@@ -57,9 +57,9 @@ func (c *Command) String() string {
 	return fmt.Sprintf("%s %v if %v", c.Kind, c.Then, c.If)
 }
 
-// Label returns the short form in which the model stores a value: the value itself if it is short, and otherwise its first bytes
-// followed by a checksum. Label is idempotent.
-func Label(value []byte) string {
+// Fingerprint returns the short form in which the model stores a value: the value itself if it is short, and otherwise its first bytes
+// followed by a checksum. Fingerprint is idempotent.
+func Fingerprint(value []byte) string {
 	const shown, longest = 12, 20
 	if len(value) <= longest {
 		return string(value)
@@ -115,12 +115,12 @@ func Decode(command []byte) (c Command) {
 	switch r.number(1) {
 	case 1:
 		key := r.key()
-		c = Command{Kind: Put, Then: []Change{{Key: key, Value: Label(r.rest)}}}
+		c = Command{Kind: Put, Then: []Change{{Key: key, Value: Fingerprint(r.rest)}}}
 	case 2:
 		c = Command{Kind: Delete, Then: []Change{{Key: r.key(), Delete: true}}}
 	case 3:
 		expected, key := r.number(8), r.key()
-		c = Command{Kind: Swap, If: []Condition{{key, expected}}, Then: []Change{{Key: key, Value: Label(r.rest)}}}
+		c = Command{Kind: Swap, If: []Condition{{key, expected}}, Then: []Change{{Key: key, Value: Fingerprint(r.rest)}}}
 	case 6:
 		c = decodeTransaction(r)
 	case 7:
@@ -139,7 +139,7 @@ func decodeTransaction(r *reader) Command {
 	c := Command{Kind: Transact}
 	for conditions := int(r.number(1)); len(r.rest) > 0; {
 		number, keyBytes, valueBytes := r.number(8), r.number(2), r.number(4)
-		change := Change{Key: string(r.take(keyBytes)), Value: Label(r.take(valueBytes))}
+		change := Change{Key: string(r.take(keyBytes)), Value: Fingerprint(r.take(valueBytes))}
 		switch {
 		case len(c.If) < conditions:
 			c.If = append(c.If, Condition{change.Key, number})

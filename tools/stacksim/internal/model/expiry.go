@@ -8,7 +8,7 @@ import (
 )
 
 // lateMax is how late a key may expire in a healthy cluster. The manual promises about a second, and the rest is a margin because
-// Model.Served is measured by sampling.
+// Model.HealthyTime is measured by sampling.
 const lateMax = 1500 * time.Millisecond
 
 // An expiryTracker remembers the ticks that are needed to compare the store's expiry clock with true time while any key has a TTL.
@@ -22,7 +22,7 @@ func (c *cluster) renewal(record stored) *step { return cmp.Or(c.step(record.ren
 
 // RenewedAt returns the time at which a key's TTL was last set or renewed.
 func (m *Model) RenewedAt(key string) time.Duration {
-	return m.present().renewal(m.Now().lookup(key)).at
+	return m.present().renewal(m.CurrentState().lookup(key)).at
 }
 
 func (c *cluster) checkExpiry(r *Replica, before Store, s *step) {
@@ -49,10 +49,10 @@ func (c *cluster) checkNotEarly(before Store, s *step) {
 		used, passed := min(record.TTL, record.TTL-(record.deadline-s.command.Clock)), s.at-c.renewal(record).at
 		switch {
 		case used <= passed:
-		case c.renewal(record).at < c.SlewedUntil && used <= passed*6/5:
-			c.judge.Exempt(result.ExpiryHastened)
+		case c.renewal(record).at < c.ClockDriftUntil && used <= passed*6/5:
+			c.reporter.Exempt(result.FastClock)
 		default:
-			c.judge.Fail(result.NeverEarly, "entry %d takes %v of the time of %+v, after only %v", s.index, used, record, passed)
+			c.reporter.Fail(result.NeverEarly, "entry %d takes %v of the time of %+v, after only %v", s.index, used, record, passed)
 		}
 	}
 }
@@ -68,35 +68,35 @@ func (c *cluster) checkPace(r *Replica, before Store, s *step) {
 	const text = "entry %d advances the clock of expiry by %v, after %v of which the cluster served for %v"
 	switch left := max(0, running[0].deadline-before.clock); {
 	case gain > left/4+2200*time.Millisecond:
-		c.judge.Fail(result.NeverEarly, text, s.index, gain, s.at-c.lastTick.at, served)
-	case gain >= served-lateMax || c.lastTick.at < c.SlewedUntil && gain >= served*4/5-lateMax:
+		c.reporter.Fail(result.NeverEarly, text, s.index, gain, s.at-c.lastTick.at, served)
+	case gain >= served-lateMax || c.lastTick.at < c.ClockDriftUntil && gain >= served*4/5-lateMax:
 	case r.Began > c.lastTick.at && served-gain <= time.Minute+lateMax:
-		c.judge.Exempt(result.ClockRestarted)
+		c.reporter.Exempt(result.ExpiryClockRestarted)
 	default:
-		c.judge.Fail(result.Expires, text, s.index, gain, s.at-c.lastTick.at, served)
+		c.reporter.Fail(result.Expires, text, s.index, gain, s.at-c.lastTick.at, served)
 	}
 }
 
-// Serve records that the cluster has been healthy for a further duration, and checks that no key is overdue for expiry.
-func (m *Model) Serve(duration time.Duration) {
-	m.Served += duration
+// AddHealthyTime records that the cluster has been healthy for a further duration, and checks that no key is overdue for expiry.
+func (m *Model) AddHealthyTime(duration time.Duration) {
+	m.HealthyTime += duration
 	c := m.present()
 	waiting, running := c.machine.store.expiring()
 	var tickedAt time.Duration
 	if c.lastTick != nil {
 		tickedAt = c.lastTick.served
 	}
-	if len(waiting) > 0 && m.Served-max(tickedAt, c.renewal(waiting[0]).served) > lateMax {
-		m.judge.Fail(result.Expires, "the time of %+v has not begun after %v of service", waiting[0], lateMax)
+	if len(waiting) > 0 && m.HealthyTime-max(tickedAt, c.renewal(waiting[0]).served) > lateMax {
+		m.reporter.Fail(result.Expires, "the time of %+v has not begun after %v of service", waiting[0], lateMax)
 	}
 	if len(running) == 0 {
 		return
 	}
 	left := running[0].deadline - c.machine.store.clock
-	if m.Served-tickedAt > max(0, left)+lateMax {
-		m.judge.Fail(result.Expires, "%+v had %v left, and is there after %v of service", running[0], left, m.Served-tickedAt)
+	if m.HealthyTime-tickedAt > max(0, left)+lateMax {
+		m.reporter.Fail(result.Expires, "%+v had %v left, and is there after %v of service", running[0], left, m.HealthyTime-tickedAt)
 	}
-	if c.backlog != nil && min(-left, m.Served-c.backlog.served) > time.Second {
-		m.judge.Fail(result.Expires, "%+v is late by %v, behind other keys", running[0], -left)
+	if c.backlog != nil && min(-left, m.HealthyTime-c.backlog.served) > time.Second {
+		m.reporter.Fail(result.Expires, "%+v is late by %v, behind other keys", running[0], -left)
 	}
 }

@@ -15,50 +15,50 @@ type membership struct {
 	disks          map[raft.Member]int
 }
 
-// Acts checks that a member always sends its messages from the same disk. A wiped disk has a new number.
-func (m *Model) Acts(name string, self raft.Member, disk int) {
+// CheckSenderDisk checks that a member always sends its messages from the same disk. A wiped disk has a new number.
+func (m *Model) CheckSenderDisk(name string, self raft.Member, disk int) {
 	c := m.present()
 	if known, is := c.disks[self]; is && known != disk {
-		m.judge.Fail(result.Members, "%s has got the identity %v of a lost disk, and so can vote twice", name, self)
+		m.reporter.Fail(result.Members, "%s has got the identity %v of a lost disk, and so can vote twice", name, self)
 	}
 	c.disks[self] = disk
 }
 
-// Leads records that a server has become the leader, and checks that its term has no other leader.
-func (m *Model) Leads(self raft.Member, term raft.Term) {
+// RecordLeader records that a server has become the leader, and checks that its term has no other leader.
+func (m *Model) RecordLeader(self raft.Member, term raft.Term) {
 	c := m.present()
-	m.judge.Evaluate(result.Members)
+	m.reporter.Evaluate(result.Members)
 	if known, is := c.leaders[term]; is && known != self {
-		m.judge.Fail(result.Members, "%v and %v both lead in term %d", known, self, term)
+		m.reporter.Fail(result.Members, "%v and %v both lead in term %d", known, self, term)
 	}
 	c.leaders[term] = self
 }
 
-// Configured records a committed configuration, unless the same or a later configuration is already known.
-func (m *Model) Configured(index raft.Index, members *raft.Configuration) {
+// RecordConfiguration records a committed configuration, unless the same or a later configuration is already known.
+func (m *Model) RecordConfiguration(index raft.Index, members *raft.Configuration) {
 	if c := m.present(); index > c.configuredAt || len(c.configurations) == 0 {
 		c.configurations, c.configuredAt = append(c.configurations, *members), index
 	}
 }
 
-// A Part is the role of a server in a configuration.
-type Part string
+// A Role is the role of a server in a configuration.
+type Role string
 
 // A server is a voter, a learner, or not a member.
 const (
-	Outsider Part = "no member"
-	Learner  Part = "a learner"
-	Voter    Part = "a voter"
+	NonMember Role = "no member"
+	Learner   Role = "a learner"
+	Voter     Role = "a voter"
 )
 
-func partOf(c *raft.Configuration, member raft.Member) Part {
+func partOf(c *raft.Configuration, member raft.Member) Role {
 	switch slot := c.Find(member); {
 	case slot&c.Voters != 0:
 		return Voter
 	case slot&c.AllMembers() != 0:
 		return Learner
 	}
-	return Outsider
+	return NonMember
 }
 
 // IsVoter reports whether the latest committed configuration gives a member a vote.
@@ -69,15 +69,15 @@ func (m *Model) IsVoter(member raft.Member) bool {
 
 // ChangeMembers records the start of an operator's membership command. If the command succeeds, call the returned function, which
 // checks that the member has had one of the given roles in a committed configuration since the command began.
-func (m *Model) ChangeMembers(command string) (reported func(raft.Member, ...Part)) {
+func (m *Model) ChangeMembers(command string) (reported func(raft.Member, ...Role)) {
 	c := m.present()
 	from := max(0, len(c.configurations)-1)
-	return func(member raft.Member, parts ...Part) {
+	return func(member raft.Member, parts ...Role) {
 		for i := from; i < len(c.configurations); i++ {
 			if slices.Contains(parts, partOf(&c.configurations[i], member)) {
 				return
 			}
 		}
-		m.judge.Fail(result.Members, "%s has succeeded, but no committed entry has made %v %s", command, member, parts[0])
+		m.reporter.Fail(result.Members, "%s has succeeded, but no committed entry has made %v %s", command, member, parts[0])
 	}
 }

@@ -10,7 +10,7 @@
 //   - Each watch delivers the model's events.
 //
 // The model shares no code with the product's state machines, and decodes their commands itself. It does no I/O, and gets the time
-// only from its [Judge]. In names, "release" means feature level, and "version" means the version of a custom state machine.
+// only from its [Reporter]. In names, "release" means feature level, and "version" means the version of a custom state machine.
 package model
 
 import (
@@ -21,8 +21,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A Judge gives the model the simulated time, and receives the results of the model's checks.
-type Judge interface {
+// A Reporter gives the model the simulated time, and receives the results of the model's checks.
+type Reporter interface {
 	Now() time.Duration
 	// Fail ends the run with a violation of an invariant. It does not return.
 	Fail(rule result.Rule, format string, values ...any)
@@ -38,30 +38,30 @@ type Settings struct {
 	// Decode parses a command of the state machine under test, and Encode produces that state machine's response.
 	Decode func([]byte) Command
 	Encode func(*Command, Response) []byte
-	// Needs returns the feature level and the state machine version that a command requires.
-	Needs func(*Command) (release, version uint32)
+	// RequiredVersions returns the feature level and the state machine version that a command requires.
+	RequiredVersions func(*Command) (release, version uint32)
 }
 
 // A Model holds the reference state of one run, and the history of the run's requests.
 type Model struct {
-	// SlewedUntil is the end of the latest period in which a server's clock runs fast or slow, by at most 20%.
-	SlewedUntil time.Duration
-	// Served is the total time for which the cluster has had a working leader and no fault.
-	Served time.Duration
+	// ClockDriftUntil is the end of the latest period in which a server's clock runs fast or slow, by at most 20%.
+	ClockDriftUntil time.Duration
+	// HealthyTime is the total time for which the cluster has had a working leader and no fault.
+	HealthyTime time.Duration
 	// Changed, unless nil, is called with each event. requested says whether a request known to the model caused the event.
 	Changed func(e Event, requested bool)
 
-	judge     Judge
+	reporter  Reporter
 	settings  Settings
-	clusters  []*cluster                 // clusters has every cluster of the run, oldest first. Replace adds a cluster.
+	clusters  []*cluster                 // clusters has every cluster of the run, oldest first. ReplaceCluster adds a cluster.
 	histories map[string]*commandHistory // histories is keyed by the text of the command.
 	ruleSets  []ruleSet
 }
 
 // New returns the model of a cluster that is about to be created, without keys.
-func New(judge Judge, settings Settings) *Model {
-	m := &Model{judge: judge, settings: settings, histories: map[string]*commandHistory{}}
-	m.Replace(Origin{})
+func New(reporter Reporter, settings Settings) *Model {
+	m := &Model{reporter: reporter, settings: settings, histories: map[string]*commandHistory{}}
+	m.ReplaceCluster(Origin{})
 	return m
 }
 
@@ -84,12 +84,12 @@ const (
 	KeyByKey              // The cluster starts empty, and one command for each key restores the backup.
 )
 
-// Replace records that the current cluster is lost, and that a new cluster with the given origin takes its place.
-func (m *Model) Replace(origin Origin) {
+// ReplaceCluster records that the current cluster is lost, and that a new cluster with the given origin takes its place.
+func (m *Model) ReplaceCluster(origin Origin) {
 	c := &cluster{Model: m, origin: origin}
 	c.leaders, c.disks = map[raft.Term]raft.Member{}, map[raft.Member]int{}
 	if origin.Kind == Renumbered {
-		c.earlierRevision = max(m.present().earlierRevision, m.Now().Revision)
+		c.earlierRevision = max(m.present().earlierRevision, m.CurrentState().Revision)
 	}
 	if origin.Kind == Empty || origin.Kind == KeyByKey {
 		c.begin(0, Store{})
@@ -97,16 +97,16 @@ func (m *Model) Replace(origin Origin) {
 	m.clusters = append(m.clusters, c)
 }
 
-// BeginWith records that the state machines of a new cluster already hold the given keys before the first entry.
-func (m *Model) BeginWith(keys Page) { m.present().begin(0, StoreOf(keys)) }
+// SetInitialState records that the state machines of a new cluster already hold the given keys before the first entry.
+func (m *Model) SetInitialState(keys Page) { m.present().begin(0, StoreOf(keys)) }
 
 func (m *Model) present() *cluster { return m.clusters[len(m.clusters)-1] }
 
 // Generation returns the number of clusters that came before the current cluster.
 func (m *Model) Generation() int { return len(m.clusters) - 1 }
 
-// Now returns the latest state of the current cluster.
-func (m *Model) Now() Store { return m.present().machine.store }
+// CurrentState returns the latest state of the current cluster.
+func (m *Model) CurrentState() Store { return m.present().machine.store }
 
 // LastIndex returns the index of the last entry that any server has applied.
 func (m *Model) LastIndex() uint64 { return m.present().last().index }

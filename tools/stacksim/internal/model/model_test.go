@@ -55,7 +55,7 @@ func verdictAfterTwoPuts(next func(*trial, *Request)) (verdict any) {
 	t := &trial{}
 	t.Model = New(t, Settings{
 		Decode: Decode, Encode: func(_ *Command, r Response) []byte { return r.Bytes() },
-		Needs: func(*Command) (uint32, uint32) { return 0, 0 },
+		RequiredVersions: func(*Command) (uint32, uint32) { return 0, 0 },
 	})
 	t.invokePut("first")
 	t.applyPut("first")
@@ -65,7 +65,7 @@ func verdictAfterTwoPuts(next func(*trial, *Request)) (verdict any) {
 	return nil
 }
 
-func TestTheModelNamesTheRuleThatAStepBreaks(t *testing.T) {
+func TestModelReportsTheViolatedInvariant(t *testing.T) {
 	second := Event{Item: Item{"k", "second", 2, 0}}
 	for name, c := range map[string]struct {
 		next func(*trial, *Request)
@@ -89,7 +89,7 @@ func TestTheModelNamesTheRuleThatAStepBreaks(t *testing.T) {
 	}
 }
 
-func TestACallerMaySendTheCommandThatHasRestoredAKey(t *testing.T) {
+func TestModelAllowsARequestIdenticalToARestoreCommand(t *testing.T) {
 	create, _ := kv.AppendCompareAndSwap([]byte{1, 1}, "k", 0, nil)
 	deletion, _ := kv.Delete("k")
 	send := func(t *trial, command []byte) {
@@ -109,7 +109,7 @@ func TestACallerMaySendTheCommandThatHasRestoredAKey(t *testing.T) {
 		"the restore creates the key": {true, (*trial).apply, result.AppliedOnce},
 	} {
 		got := verdictAfterTwoPuts(func(t *trial, _ *Request) {
-			t.Replace(Origin{Kind: KeyByKey, Backup: Page{Items: []Item{{Key: "k"}}}})
+			t.ReplaceCluster(Origin{Kind: KeyByKey, Backup: Page{Items: []Item{{Key: "k"}}}})
 			t.index = 0
 			t.apply(create)
 			if c.isDeleted {

@@ -30,14 +30,14 @@ const LockPrefix = "lock/"
 // A Request is a write or a read, together with its response.
 type Request struct {
 	Caller string
-	// Holder is the caller's identity for access control, or nil for a caller that may use all data.
-	Holder *Holder
+	// Identity is used for access control. It is nil for a caller that may use all data.
+	Identity *Identity
 
 	Command *Command // Command is nil for a read.
 	// Term, unless 0, is the only term in which the command may be appended to the log.
 	Term uint64
-	// Bound says that the command may take effect only in the cluster that was current when the request began.
-	Bound bool
+	// PinnedToCluster says that the command may take effect only in the cluster that was current when the request began.
+	PinnedToCluster bool
 	// Done and Number are the fields of the [Response]. Each is nil if the caller did not receive that field.
 	Done   *bool
 	Number *uint64
@@ -78,7 +78,7 @@ type execution struct {
 
 // Invoke records that a request begins.
 func (m *Model) Invoke(r *Request) {
-	r.Began, r.generation, r.steps = m.judge.Now(), m.Generation(), len(m.present().steps)
+	r.Began, r.generation, r.steps = m.reporter.Now(), m.Generation(), len(m.present().steps)
 	if r.Command != nil {
 		r.history = m.historyOf(r.Command)
 		r.history.unrefused++
@@ -94,8 +94,8 @@ func (m *Model) historyOf(c *Command) *commandHistory {
 	return m.histories[name]
 }
 
-// MayAdd records that an operator is restoring a backup into the running cluster, which adds the keys that are missing.
-func (m *Model) MayAdd(backup Page) {
+// BeginKeyRestore records that an operator is restoring a backup into the running cluster, which adds the keys that are missing.
+func (m *Model) BeginKeyRestore(backup Page) {
 	m.present().mergedItems = append(m.present().mergedItems, backup.Items...)
 }
 
@@ -120,10 +120,10 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 		if h := c.historyOf(command); len(s.events) == 0 {
 			c.Invoke(&Request{Caller: "the operator", Command: command})
 		} else if len(h.executions) >= h.unrefused {
-			c.judge.Fail(result.AppliedOnce, "entry %d, %v, restores a key again", s.index, command)
+			c.reporter.Fail(result.AppliedOnce, "entry %d, %v, restores a key again", s.index, command)
 		}
 	case !c.isFullyRestored(before):
-		c.judge.Fail(result.AllOrNothing, "entry %d, %v, comes before the end of the restore", s.index, command)
+		c.reporter.Fail(result.AllOrNothing, "entry %d, %v, comes before the end of the restore", s.index, command)
 	case command.isLockOperation():
 		return false
 	}
@@ -152,22 +152,22 @@ func (m *Model) checkExecutionCount(h *commandHistory) {
 	}
 	switch last := h.executions[len(h.executions)-1]; {
 	case h.refusal != "":
-		m.judge.Fail(result.RefusedNever, "entry %d has carried out a request that was refused: %s", last.index, h.refusal)
+		m.reporter.Fail(result.RefusedNever, "entry %d has carried out a request that was refused: %s", last.index, h.refusal)
 	case h.unrefused == 0:
-		m.judge.Fail(result.Linearizable, "entry %d is %v, which no caller has sent", last.index, last.command)
+		m.reporter.Fail(result.Linearizable, "entry %d is %v, which no caller has sent", last.index, last.command)
 	default:
-		m.judge.Fail(result.AppliedOnce, "%v was sent %d times, and carried out once more: first as entry %d, last as %d",
+		m.reporter.Fail(result.AppliedOnce, "%v was sent %d times, and carried out once more: first as entry %d, last as %d",
 			last.command, h.unrefused, h.executions[0].index, last.index)
 	}
 }
 
 // Return checks the outcome of a request. It may be called again for the same request, because a session lets a caller resend it.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
-	if !m.MayAllow(r.Holder, r.Began, r.Needs()...) { // Only a forbidden request can violate the invariant.
-		m.judge.Evaluate(result.Access)
+	if !m.MayAllow(r.Identity, r.Began, r.Permissions()...) { // Only a forbidden request can violate the invariant.
+		m.reporter.Evaluate(result.Access)
 	}
 	if outcome == Answered || r.Page.More {
-		m.CheckAllowed(r, r.Holder, r.Began, r.Page.Revision, r.Needs()...)
+		m.CheckAllowed(r, r.Identity, r.Began, r.Page.Revision, r.Permissions()...)
 	}
 	switch {
 	case r.Command == nil && (outcome == Answered || r.Page.More): // Pages that arrived before an error are checked too.
@@ -175,7 +175,7 @@ func (m *Model) Return(r *Request, outcome Outcome, err error) {
 	case outcome == Answered:
 		m.checkWrite(r)
 	case outcome == Refused && r.Command != nil:
-		m.judge.Evaluate(result.RefusedNever)
+		m.reporter.Evaluate(result.RefusedNever)
 		r.history.unrefused--
 		r.history.refusal = fmt.Sprintf("%v: %v", r, err)
 		m.checkExecutionCount(r.history)
@@ -199,12 +199,12 @@ func (m *Model) checkWrite(r *Request) {
 		if r.Number != nil { // Without a Number, the response could equally belong to another execution.
 			e.claimed, r.execution = true, e
 		}
-		if r.Bound && e.generation != r.generation {
-			m.judge.Fail(result.OneCluster, "%v was carried out by a later cluster", r)
+		if r.PinnedToCluster && e.generation != r.generation {
+			m.reporter.Fail(result.OneCluster, "%v was carried out by a later cluster", r)
 		}
 		return
 	}
-	m.judge.Fail(result.Linearizable, "%v was answered with done=%t and %d, for term %d; the model has the responses %+v",
+	m.reporter.Fail(result.Linearizable, "%v was answered with done=%t and %d, for term %d; the model has the responses %+v",
 		r, r.Done != nil && *r.Done, *cmp.Or(r.Number, new(uint64)), r.Term, responses)
 }
 
@@ -226,22 +226,22 @@ func (m *Model) findReadState(r *Request) (_ *cluster, _ *step, until time.Durat
 func (m *Model) checkRead(r *Request) {
 	c, s, until := m.findReadState(r)
 	if until < r.Began && r.Staleness > 0 && r.Staleness != AnyAge {
-		m.judge.Evaluate(result.StaleBound)
+		m.reporter.Evaluate(result.StaleBound)
 	}
 	switch age := r.Began - until; {
 	case s == nil:
 		m.failUnexplainedPage(r.String(), r.Range, r.Page)
 	case !c.isFullyRestored(s.store) && r.Staleness == AnyAge:
-		m.judge.Exempt(result.PartlyRestored)
+		m.reporter.Exempt(result.PartlyRestored)
 	case !c.isFullyRestored(s.store) && c == m.clusters[r.generation]:
-		m.judge.Fail(result.AllOrNothing, "%v shows a part of the backup: %+v", r, r.Page)
+		m.reporter.Fail(result.AllOrNothing, "%v shows a part of the backup: %+v", r, r.Page)
 	case age <= r.Staleness:
-	case until < m.SlewedUntil && age <= r.Staleness*5/4:
-		m.judge.Exempt(result.BoundStretched)
+	case until < m.ClockDriftUntil && age <= r.Staleness*5/4:
+		m.reporter.Exempt(result.SlowClock)
 	case r.Staleness > 0:
-		m.judge.Fail(result.StaleBound, "%v shows entry %d, outdated for %v instead of %v", r, s.index, age, r.Staleness)
+		m.reporter.Fail(result.StaleBound, "%v shows entry %d, outdated for %v instead of %v", r, s.index, age, r.Staleness)
 	default:
-		m.judge.Fail(result.Linearizable, "%v shows entry %d, outdated since %v: %+v", r, s.index, until, r.Page)
+		m.reporter.Fail(result.Linearizable, "%v shows entry %d, outdated since %v: %+v", r, s.index, until, r.Page)
 	}
 }
 
@@ -249,12 +249,12 @@ func (m *Model) checkRead(r *Request) {
 func (m *Model) failUnexplainedPage(who string, r Range, got Page) {
 	c := m.present()
 	if got.Cluster != 0 && got.Cluster != c.number {
-		m.judge.Fail(result.OneCluster, "%s is served by cluster %016x instead of %016x", who, got.Cluster, c.number)
+		m.reporter.Fail(result.OneCluster, "%s is served by cluster %016x instead of %016x", who, got.Cluster, c.number)
 	}
 	for _, s := range slices.Backward(c.steps) {
 		if r.Key != "" || s.store.Revision == got.Revision {
-			m.judge.Fail(result.Linearizable, "%s fits no state: %s", who, difference(got, s.store.Read(r)))
+			m.reporter.Fail(result.Linearizable, "%s fits no state: %s", who, difference(got, s.store.Read(r)))
 		}
 	}
-	m.judge.Fail(result.AllOrNothing, "%s shows revision %d, with which no command has ended", who, got.Revision)
+	m.reporter.Fail(result.AllOrNothing, "%s shows revision %d, with which no command has ended", who, got.Revision)
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// An Item is a key as a reader sees it. Value holds the [Label] of the value.
+// An Item is a key as a reader sees it. Value holds the [Fingerprint] of the value.
 type Item struct {
 	Key, Value string
 	Revision   uint64
@@ -188,9 +188,9 @@ type Page struct {
 	Cluster  uint64 // Cluster is the cluster ID in the response, or 0 if the response has no ID.
 }
 
-// Add appends an item to the page, and replaces its value with the value's [Label].
+// Add appends an item to the page, and replaces its value with the value's [Fingerprint].
 func (p *Page) Add(key string, value []byte, revision uint64, ttl time.Duration) {
-	p.Items = append(p.Items, Item{key, Label(value), revision, ttl})
+	p.Items = append(p.Items, Item{key, Fingerprint(value), revision, ttl})
 }
 
 // Read returns the items in a range, up to the range's limit.

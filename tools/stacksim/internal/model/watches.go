@@ -58,16 +58,16 @@ func (w *Watch) resolveStart(revision uint64) {
 // Deliver checks that an event that the watcher received is the next event in the model.
 func (w *Watch) Deliver(got Event) {
 	w.resolveStart(got.Revision - 1)
-	w.cluster.judge.Evaluate(result.WatchComplete)
+	w.cluster.reporter.Evaluate(result.WatchComplete)
 	if want := w.next(); got != want {
 		rule := result.WatchComplete
 		if got.Item == want.Item && got.More != want.More {
 			rule = result.AllOrNothing
 		}
-		w.cluster.judge.Fail(rule, "%s, for %q after revision %d, got %+v instead of %+v", w.Name, w.Prefix, w.Reached, got, want)
+		w.cluster.reporter.Fail(rule, "%s, for %q after revision %d, got %+v instead of %+v", w.Name, w.Prefix, w.Reached, got, want)
 	}
 	if got.More {
-		w.cluster.judge.Evaluate(result.AllOrNothing)
+		w.cluster.reporter.Evaluate(result.AllOrNothing)
 	}
 	w.Reached = got.Revision
 }
@@ -77,7 +77,7 @@ func (w *Watch) Progress(revision uint64) {
 	w.resolveStart(revision)
 	next := w.next()
 	if next.Revision != 0 && next.Revision <= revision || revision < w.Reached || revision > w.cluster.machine.store.Revision {
-		w.cluster.judge.Fail(result.WatchComplete, "%s, for %q after revision %d, is told to continue after %d; next is %+v",
+		w.cluster.reporter.Fail(result.WatchComplete, "%s, for %q after revision %d, is told to continue after %d; next is %+v",
 			w.Name, w.Prefix, w.Reached, revision, next)
 	}
 	w.Reached = revision
@@ -91,25 +91,25 @@ func (w *Watch) Covers(revision uint64) bool {
 	return w.cluster == w.cluster.present() && (next.Revision == 0 || next.Revision > revision)
 }
 
-// Forgotten checks that a server was entitled to end a watch because the next change had dropped out of the server's history.
+// CheckHistoryLost checks that a server was entitled to end a watch because the next change had dropped out of the server's history.
 // connected says that the watcher was waiting at a healthy server, where a watch must not end unless a key with its prefix changed.
-func (w *Watch) Forgotten(connected bool) {
+func (w *Watch) CheckHistoryLost(connected bool) {
 	c := w.cluster
 	ofPrefix := *w
 	ofPrefix.IsExact = false // A server tracks the position of a single-key watch as if the key were a prefix.
 	switch behind := c.machine.store.Revision - w.Reached; {
 	case c != c.present() || w.Reached < c.loaded:
 	case behind <= uint64(c.settings.Events):
-		c.judge.Fail(result.RefusalsTrue, "%s is told that the last %d changes are forgotten", w.Name, behind)
+		c.reporter.Fail(result.RefusalsTrue, "%s is told that the last %d changes are forgotten", w.Name, behind)
 	case connected && ofPrefix.next().Revision == 0:
-		c.judge.Fail(result.RefusalsTrue, "%s has ended, though no key with %q has changed", w.Name, w.Prefix)
+		c.reporter.Fail(result.RefusalsTrue, "%s has ended, though no key with %q has changed", w.Name, w.Prefix)
 	}
-	c.judge.Exempt(result.WatchForgotten)
+	c.reporter.Exempt(result.WatchHistoryLost)
 }
 
-// Mirrored checks that a mirror's copy of the keys matches a state of the model, and is not older than the mirror's previous copy.
+// CheckMirror checks that a mirror's copy of the keys matches a state of the model, and is not older than the mirror's previous copy.
 // It returns the position of the new copy, which the caller passes as before in the next call. In the first call, before is nil.
-func (m *Model) Mirrored(name, prefix string, before *Watch, got Page) *Watch {
+func (m *Model) CheckMirror(name, prefix string, before *Watch, got Page) *Watch {
 	same := func(a, b Item) bool { return a.Key == b.Key && a.Value == b.Value && a.Revision == b.Revision }
 	for _, c := range slices.Backward(m.clusters) {
 		// A copy has the revision of its last event, which may be in the middle of a step that has several events.
@@ -117,7 +117,7 @@ func (m *Model) Mirrored(name, prefix string, before *Watch, got Page) *Watch {
 		if at < len(c.steps) && got.Revision >= c.steps[0].store.Revision && c.isFullyRestored(c.steps[at].store) &&
 			slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
 			if before != nil && before.cluster == c && got.Revision < before.Reached {
-				m.judge.Fail(result.RevisionsRise, "%s goes back from revision %d to %d", name, before.Reached, got.Revision)
+				m.reporter.Fail(result.RevisionsRise, "%s goes back from revision %d to %d", name, before.Reached, got.Revision)
 			}
 			return &Watch{Name: name, Prefix: prefix, Reached: got.Revision, cluster: c}
 		}

@@ -93,8 +93,8 @@ var edits = []edit{
 	{"runtime/mem_linux.go", `^\t// Disable huge pages if the GODEBUG.*`, "sysHugePageOS(v, n)"},
 }
 
-// Fits reports whether the edits support the given version of Go.
-func Fits(goVersion string) bool {
+// Supports reports whether the edits support the given version of Go.
+func Supports(goVersion string) bool {
 	series := version.Lang(goVersion)
 	return series == version.Lang(Toolchain) || series == version.Lang(newestToolchain)
 }
@@ -102,7 +102,7 @@ func Fits(goVersion string) bool {
 // Files returns the patched contents of the files under goroot, keyed by path.
 func Files(goroot, goVersion string) (map[string][]byte, error) {
 	const remedy = "run it with GOTOOLCHAIN=" + Toolchain
-	if !Fits(goVersion) {
+	if !Supports(goVersion) {
 		return nil, fmt.Errorf("the simulator edits the runtime of %s or %s, and this is %s: %s",
 			version.Lang(Toolchain), version.Lang(newestToolchain), goVersion, remedy)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestAnotherVersionOfGoIsToldWhichToUse(t *testing.T) {
+func TestUnsupportedGoVersionErrorNamesTheToolchain(t *testing.T) {
 	for _, other := range []string{"go1.25.3", "go1.28.0", "go1.28rc1", "devel"} {
 		_, err := Files(t.TempDir(), other)
 		if want := "GOTOOLCHAIN=" + Toolchain; err == nil || !strings.Contains(err.Error(), want) {
@@ -17,15 +17,15 @@ func TestAnotherVersionOfGoIsToldWhichToUse(t *testing.T) {
 	}
 }
 
-func TestEveryReleaseOfBothTestedSeriesFits(t *testing.T) {
+func TestPatchReleasesOfTestedGoVersionsAreSupported(t *testing.T) {
 	for _, release := range []string{"go1.26.0", Toolchain, "go1.27.0", newestToolchain} {
-		if !Fits(release) {
+		if !Supports(release) {
 			t.Errorf("%s does not fit", release)
 		}
 	}
 }
 
-func TestAnEditWhosePlaceIsGoneIsAnError(t *testing.T) {
+func TestEditWithoutAMatchIsAnError(t *testing.T) {
 	goroot := t.TempDir()
 	path := filepath.Join(goroot, "src", edits[0].file)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {

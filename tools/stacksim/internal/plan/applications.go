@@ -71,7 +71,7 @@ func (p *Plan) addApplications(random *rand.Rand) {
 		case NewWatches:
 			a.Pause = 2 * time.Second
 			a.Deadline = LongDeadline
-			c.LongMemory = 1 + random.Uint32N(uint32(c.Servers))
+			c.LongHistoryServer = 1 + random.Uint32N(uint32(c.Servers))
 		case WatchLoops: // Only a balancer of streams sends a watch and a write of one connection to different servers.
 			a.Entry = OneOf(random, a.Entry, StreamBalancer)
 			a.Pause = time.Second
@@ -92,7 +92,10 @@ func (p *Plan) addApplications(random *rand.Rand) {
 func (c *Cluster) habits() []Habit {
 	switch c.Machine {
 	case Store:
-		return []Habit{LargeValues, Reads, StaleReads, StaleReads, Watches, Mirrors, NewWatches, NewWatches, Locks, WatchLoops, WatchLoops, SteadyWrites}
+		return []Habit{
+			LargeValues, Reads, StaleReads, StaleReads, Watches, Mirrors, NewWatches, NewWatches, Locks,
+			WatchLoops, WatchLoops, SteadyWrites,
+		}
 	case Typed: // Large or frequent writes would be expensive, because a typed machine encodes each command many times.
 		return []Habit{Writes, Reads, StaleReads}
 	}

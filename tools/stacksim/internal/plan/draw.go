@@ -7,7 +7,7 @@ import (
 )
 
 // machines is indexed by the seed, so that even a short range of seeds covers every kind of state machine.
-var machines = []Machine{
+var machines = []MachineKind{
 	Custom, Store, Durable, Store, Store, Streaming, Store, Typed, Store, Durable, Store, Streaming, Store, Store,
 }
 
@@ -41,17 +41,17 @@ func drawBase(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Entry: entries[seed%uint64(len(entries))], Limits: baseLimits()}
 	p.Cluster = Cluster{
-		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
-		Machine:    machines[seed%uint64(len(machines))],
-		AutoJoin:   seed%autoJoinEvery == 2 || seed%autoJoinEvery == 6,
-		TLS:        seed%tlsEvery == 0,
-		Access:     seed%accessEvery == 3,
-		Tracing:    random.IntN(16) == 0,
-		Journal:    random.IntN(8) == 0,
-		Leases:     random.IntN(3) > 0,
-		LogEntries: OneOf[uint32](random, 192, 256, 512, 4096),
-		Events:     OneOf(random, 8, 30, 200, 2000),
-		QuotaBytes: OneOf[int64](random, 64<<10, 1<<30, 1<<30, 1<<30, -1),
+		Servers:      OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
+		Machine:      machines[seed%uint64(len(machines))],
+		AutoJoin:     seed%autoJoinEvery == 2 || seed%autoJoinEvery == 6,
+		TLS:          seed%tlsEvery == 0,
+		Access:       seed%accessEvery == 3,
+		Tracing:      random.IntN(16) == 0,
+		Journal:      random.IntN(8) == 0,
+		Leases:       random.IntN(3) > 0,
+		LogEntries:   OneOf[uint32](random, 192, 256, 512, 4096),
+		WatchHistory: OneOf(random, 8, 30, 200, 2000),
+		QuotaBytes:   OneOf[int64](random, 64<<10, 1<<30, 1<<30, 1<<30, -1),
 
 		SnapshotEvery: OneOf[uint32](random, 0, 4, 16, 64),
 	}
@@ -59,20 +59,20 @@ func drawBase(seed uint64) Plan {
 	p.Load = drawLoad(random, seed, &p.Cluster)
 	p.addApplications(random)
 	p.Timing = Timing{
-		Network:       time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
-		Sync:          time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
-		DelayOneIn:    OneOf(random, 0, 0, 300, 2000),
-		DelayMax:      time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
-		FaultsAtOnce:  random.IntN(3) == 0,
-		TrapOneIn:     OneOf(random, 0, 30, 80, 200),
-		StrikeOneIn:   OneOf(random, 0, 100, 100, 300, 300, 3000),
-		FollowUpOneIn: drawMilestones(random),
+		Network:              time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
+		Sync:                 time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
+		DelayOneIn:           OneOf(random, 0, 0, 300, 2000),
+		DelayMax:             time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
+		FaultsDuringCreation: random.IntN(3) == 0,
+		TrapOneIn:            OneOf(random, 0, 30, 80, 200),
+		StrikeOneIn:          OneOf(random, 0, 100, 100, 300, 300, 3000),
+		FollowUpOneIn:        drawMilestones(random),
 	}
 	for _, c := range p.drawKinds(random) {
 		p.Faults = append(p.Faults, Fault{
 			Kind: c.kind, Target: OneOf(random, c.targets...),
-			After: drawDuration(random, 50, 500, 1000, 3000), Lasts: drawDuration(random, 200, 2000, 3000, 6000),
-			Details: random.Uint64(),
+			After: drawDuration(random, 50, 500, 1000, 3000), Duration: drawDuration(random, 200, 2000, 3000, 6000),
+			Seed: random.Uint64(),
 		})
 	}
 	p.addFailover(random)
@@ -83,16 +83,16 @@ func drawBase(seed uint64) Plan {
 	}
 	p.drawMachineOptions(random)
 	p.Cluster.UnequalLeases = random.IntN(2) == 0
-	if seed%neglectEvery == 4 && hasOperator(&p.Cluster) && !p.Has(Degradation) {
+	if seed%neglectEvery == 4 && hasOperator(&p.Cluster) && !p.Has(PersistentSlowness) {
 		p.addNeglect(random)
 	}
 	p.addDrills(random)
 	p.addHardships(random)
 	p.OwnAddresses = OneOf(random, Reachable, Refused, Dropped, Foreign, Foreign)
-	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
+	if random.IntN(longOutageOneIn) == 0 && !p.Has(PersistentSlowness) {
 		p.addLongOutage(random)
 	}
-	if seed%lastingEvery%7 == 1 && !p.Has(Degradation) {
+	if seed%lastingEvery%7 == 1 && !p.Has(PersistentSlowness) {
 		p.addLastingHardships(random)
 	}
 	p.Cluster.Invites = seed%invitationsEvery%3 == 0 && !p.Cluster.AutoJoin
@@ -113,11 +113,11 @@ func (c *Cluster) chooseInitialState(seed uint64) {
 	// If only one copy differs, a quorum agrees on the initial state at once, and only one server needs a snapshot.
 	if seed%oddCopyEvery < 20 && c.ExistingData != OneCopy {
 		c.ExistingData = UnequalCopies
-		c.OddCopy = true
+		c.FirstCopyDiffers = true
 		c.VaryingBytes = false
 	}
 	// A cluster that starts with one server adopts that server's versions, so a server with an older binary could not join it.
-	if c.ExistingData == OneCopy && (c.AutoJoin || c.Held != 0) {
+	if c.ExistingData == OneCopy && (c.AutoJoin || c.OldBinaries != 0) {
 		c.ExistingData = EqualCopies
 	}
 }
@@ -137,7 +137,7 @@ const drillsPerSeed = 3
 // addDrills appends faults from the list of drills, which rotates with the seed. These faults can unfold in many ways, and need no
 // callers to find bugs. Pausing the callers therefore saves most of the cost of simulating the faults.
 func (p *Plan) addDrills(random *rand.Rand) {
-	if p.Has(Degradation) {
+	if p.Has(PersistentSlowness) {
 		return
 	}
 	for turn, count := p.Seed*drillsPerSeed, 0; count < drillsPerSeed; turn++ {
@@ -146,7 +146,7 @@ func (p *Plan) addDrills(random *rand.Rand) {
 		if c.suits(&p.Cluster) {
 			p.Faults = append(p.Faults, Fault{
 				Kind: kind, Target: OneOf(random, c.targets...), AwaitsService: true, IsDrill: true,
-				Lasts: drawDuration(random, 200, 1000), Details: random.Uint64(),
+				Duration: drawDuration(random, 200, 1000), Seed: random.Uint64(),
 			})
 			count++
 		}
@@ -156,8 +156,8 @@ func (p *Plan) addDrills(random *rand.Rand) {
 // addNeglect inserts damage that needs an operator at a random position, so that other faults overlap with the repair.
 func (p *Plan) addNeglect(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
-		Kind: Neglect, Target: OneOf(random, Leader, Follower),
-		After: drawDuration(random, 50, 1000), Lasts: drawDuration(random, 200, 2000), Details: random.Uint64(),
+		Kind: UnrepairedDamage, Target: OneOf(random, Leader, Follower),
+		After: drawDuration(random, 50, 1000), Duration: drawDuration(random, 200, 2000), Seed: random.Uint64(),
 	})
 	p.numberFaults()
 }
@@ -170,9 +170,9 @@ func (c *Cluster) drawBatchingAndVersions(random *rand.Rand) {
 	}
 	if c.Versioned && random.IntN(3) > 0 || c.Machine == Store && random.IntN(8) == 0 {
 		all := uint32(1)<<c.Servers - 1
-		c.Held = OneOf(random, all, 1+random.Uint32N(all))
+		c.OldBinaries = OneOf(random, all, 1+random.Uint32N(all))
 		if !c.Versioned {
-			c.HeldRelease = OneOf[uint32](random, 1, 2)
+			c.OldFeatureLevel = OneOf[uint32](random, 1, 2)
 		}
 	}
 }
@@ -184,9 +184,9 @@ func (p *Plan) drawMachineOptions(random *rand.Rand) {
 		c.ResponseBytes = OneOf(random, 0, 1<<20)
 	}
 	if c.Machine == Durable {
-		c.Declared, c.QueriesBeside = random.IntN(2) == 0, random.IntN(2) == 0
-		// The time limits under Degradation assume that several commands share a commit.
-		c.CommitsEach = c.Declared && random.IntN(3) > 0 && !p.Has(Degradation)
+		c.Declared, c.ConcurrentQueries = random.IntN(2) == 0, random.IntN(2) == 0
+		// The time limits under PersistentSlowness assume that several commands share a commit.
+		c.CommitsEach = c.Declared && random.IntN(3) > 0 && !p.Has(PersistentSlowness)
 	}
 }
 
@@ -196,8 +196,8 @@ func (p *Plan) addFailover(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
 		Kind:   OneOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk),
 		Target: OneOf(random, Leader, Leader, Leader, Follower), AwaitsService: true,
-		After: drawDuration(random, 200), Lasts: 800*time.Millisecond + drawDuration(random, 700, 2500),
-		Details: random.Uint64(),
+		After: drawDuration(random, 200), Duration: 800*time.Millisecond + drawDuration(random, 700, 2500),
+		Seed: random.Uint64(),
 	})
 }
 
@@ -211,13 +211,13 @@ func (p *Plan) numberFaults() {
 // restores the default settings, because the manual's promises assume that the log does not fill up during one snapshot.
 func (p *Plan) addDegradation(random *rand.Rand) {
 	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
-	p.Cluster.Access, p.Load.Crowd = false, 0
+	p.Cluster.Access, p.Load.CrowdSize = false, 0
 	p.Cluster.LogBytes = 0
 	p.Load.Applications = nil
-	p.Load.Think = max(p.Load.Think, 2*time.Second)
+	p.Load.ThinkTime = max(p.Load.ThinkTime, 2*time.Second)
 	p.Faults = append(p.Faults, Fault{
-		Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
-		Lasts: 5 * time.Second, Details: random.Uint64(),
+		Kind: PersistentSlowness, Target: OneOf(random, All, All, Leader, Follower),
+		Duration: 5 * time.Second, Seed: random.Uint64(),
 	})
 }
 

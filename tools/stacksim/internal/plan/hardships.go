@@ -16,7 +16,7 @@ type Hardship struct {
 // hasSmallLog reports whether a few hundred writes fill the log.
 func hasSmallLog(c *Cluster) bool { return c.LogEntries <= 512 || c.LogBytes > 0 }
 
-var mostlyOne = []Target{Leader, Leader, Leader, Follower, Favourite, Favourite, Favourite, Followers}
+var mostlyOne = []Target{Leader, Leader, Leader, Follower, StickyBackend, StickyBackend, StickyBackend, Followers}
 
 var hardshipChoices = []choice{
 	{Crash, 1, mostlyOne, nil},
@@ -26,11 +26,11 @@ var hardshipChoices = []choice{
 	{HungDisk, 1, mostlyOne, nil},
 	{FullDisk, 1, oneServer, nil},
 	{CutLinks, 2, mostlyOne, nil},
-	{LastingCut, 2, anyHost, []need{hasSpareVoter}},
+	{Partition, 2, anyHost, []need{hasSpareVoter}},
 	{DeadConnection, 2, []Target{Leader, All, Client, Client}, nil},
 	{ClosedPort, 2, oneServer, nil},
-	{SlowNames, 1, allServers, nil},
-	{Renumber, 2, []Target{All, All, Leader, Follower}, nil},
+	{SlowDNS, 1, allServers, nil},
+	{AddressChange, 2, []Target{All, All, Leader, Follower}, nil},
 	{FailingSnapshots, 3, []Target{Leader, Leader, Follower}, []need{isCustom, isUntyped, hasSmallLog}},
 }
 
@@ -65,7 +65,7 @@ func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 // immediately, because the creation is over within a second.
 func drawCreationHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	targets := []Target{Leader, Follower, Follower}
-	if cluster.OddCopy {
+	if cluster.FirstCopyDiffers {
 		targets = []Target{Leader, First, First, First, First}
 	}
 	for range OneOf(random, 1, 2, 2, 2, 2, 2, 3) {
@@ -78,12 +78,12 @@ func drawCreationHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardshi
 // addHardships adds two faults of the kind Hardships: one at a random position, where the callers are active, and one as a drill.
 // It then draws the individual hardships for every such fault of the plan.
 func (p *Plan) addHardships(random *rand.Rand) {
-	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{Kind: Hardships, Target: All, Details: random.Uint64()})
-	p.Faults = append(p.Faults, Fault{Kind: Hardships, Target: All, AwaitsService: true, IsDrill: true, Details: random.Uint64()})
+	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{Kind: Hardships, Target: All, Seed: random.Uint64()})
+	p.Faults = append(p.Faults, Fault{Kind: Hardships, Target: All, AwaitsService: true, IsDrill: true, Seed: random.Uint64()})
 	for i := range p.Faults {
 		if f := &p.Faults[i]; f.Kind == Hardships {
 			f.Hardships = drawHardships(random, &p.Cluster)
-			f.Lasts = drawDuration(random, 2000, 2000, 25_000)
+			f.Duration = drawDuration(random, 2000, 2000, 25_000)
 		}
 	}
 }
@@ -97,11 +97,11 @@ func (p *Plan) addCreations(random *rand.Rand) {
 	}
 	draw := func(kind Kind) Fault {
 		losses := drawCreationHardships(random, &p.Cluster)
-		return Fault{Kind: kind, Target: All, Hardships: losses, Lasts: drawDuration(random, 200), Details: random.Uint64()}
+		return Fault{Kind: kind, Target: All, Hardships: losses, Duration: drawDuration(random, 200), Seed: random.Uint64()}
 	}
-	p.Timing.FaultsAtOnce = true
+	p.Timing.FaultsDuringCreation = true
 	p.Faults = slices.Insert(p.Faults, 0, draw(EarlyOutage))
-	for count := 0; count < 2 && transfersState && p.Cluster.Servers >= 3 && !p.Has(Degradation); count++ {
+	for count := 0; count < 2 && transfersState && p.Cluster.Servers >= 3 && !p.Has(PersistentSlowness); count++ {
 		again := draw(Recreate)
 		again.AwaitsService = true
 		again.IsDrill = true
@@ -116,12 +116,12 @@ func (p *Plan) addLongOutage(random *rand.Rand) {
 	cause := OneOf(random, Hardship{Pause, All}, Hardship{OneOf(random, Pause, Crash), Followers})
 	p.Faults = append(p.Faults, Fault{
 		Kind: Hardships, Target: All, Hardships: []Hardship{cause}, AwaitsService: true, IsDrill: true,
-		Lasts: 45*time.Second + drawDuration(random, 15_000), Details: random.Uint64(),
+		Duration: 45*time.Second + drawDuration(random, 15_000), Seed: random.Uint64(),
 	})
 }
 
-// LastingTime is the minimum duration of hardships that stay unchanged to reveal whether elections, logs or retries pile up.
-const LastingTime = 3 * time.Minute
+// LongHardshipTime is the minimum duration of hardships that stay unchanged to reveal whether elections, logs or retries pile up.
+const LongHardshipTime = 3 * time.Minute
 
 // addLastingHardships appends hardships that stay unchanged for three to five minutes.
 func (p *Plan) addLastingHardships(random *rand.Rand) {
@@ -135,6 +135,6 @@ func (p *Plan) addLastingHardships(random *rand.Rand) {
 	}
 	p.Faults = append(p.Faults, Fault{
 		Kind: Hardships, Target: All, Hardships: drawn,
-		AwaitsService: true, IsDrill: true, Lasts: LastingTime + drawDuration(random, 120_000), Details: random.Uint64(),
+		AwaitsService: true, IsDrill: true, Duration: LongHardshipTime + drawDuration(random, 120_000), Seed: random.Uint64(),
 	})
 }

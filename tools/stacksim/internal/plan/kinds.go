@@ -11,77 +11,77 @@ type Kind string
 
 // These faults affect processes and machines.
 const (
-	Crash       Kind = "crash"
-	PowerCut    Kind = "power-cut"
-	Restart     Kind = "restart"
-	Pause       Kind = "pause"
-	ClockDrift  Kind = "clock-drift"
-	Suspend     Kind = "suspend"
-	EarlyOutage Kind = "early-outage"
-	Quiet       Kind = "quiet"
-	Death       Kind = "death"
-	Diverge     Kind = "diverge"
-	Stranger    Kind = "stranger"
-	Clone       Kind = "clone"
-	Degradation Kind = "degradation"
-	SlowMachine Kind = "slow-machine"
-	SlowCall    Kind = "slow-call"
-	Overload    Kind = "overload"
+	Crash              Kind = "crash"
+	PowerCut           Kind = "power-cut"
+	Restart            Kind = "restart"
+	Pause              Kind = "pause"
+	ClockDrift         Kind = "clock-drift"
+	Suspend            Kind = "suspend"
+	EarlyOutage        Kind = "early-outage"
+	QuietRounds        Kind = "quiet"
+	PermanentLoss      Kind = "death"
+	Diverge            Kind = "diverge"
+	ForeignServer      Kind = "stranger"
+	Clone              Kind = "clone"
+	PersistentSlowness Kind = "degradation"
+	SlowStateMachine   Kind = "slow-machine"
+	SlowCall           Kind = "slow-call"
+	Overload           Kind = "overload"
 )
 
 // These faults affect network links.
 const (
-	CutLinks    Kind = "cut-links"
-	OneWayLinks Kind = "one-way-links"
-	SlowLinks   Kind = "slow-links"
-	NarrowLinks Kind = "narrow-links"
-	DeadLinks   Kind = "dead-links"
-	ResetLinks  Kind = "reset-links"
+	CutLinks     Kind = "cut-links"
+	OneWayLinks  Kind = "one-way-links"
+	SlowLinks    Kind = "slow-links"
+	LowBandwidth Kind = "narrow-links"
+	DeadLinks    Kind = "dead-links"
+	ResetLinks   Kind = "reset-links"
 )
 
 // Hardships is the kind of a fault that consists of up to three [Hardship] values. The kinds below it occur only in a Hardship.
 const (
 	Hardships        Kind = "hardships"
-	LastingCut       Kind = "lasting-cut"
+	Partition        Kind = "lasting-cut"
 	DeadConnection   Kind = "dead-connection"
 	ClosedPort       Kind = "closed-port"
-	SlowNames        Kind = "slow-names"
-	Renumber         Kind = "renumber"
+	SlowDNS          Kind = "slow-names"
+	AddressChange    Kind = "renumber"
 	FailingSnapshots Kind = "failing-snapshots"
 )
 
 // These faults affect disks.
 const (
-	SlowDisk    Kind = "slow-disk"
-	HungDisk    Kind = "hung-disk"
-	FullDisk    Kind = "full-disk"
-	FailingDisk Kind = "failing-disk"
-	WipedDisk   Kind = "wiped-disk"
-	OldDisk     Kind = "old-disk"
-	OldLog      Kind = "old-log"
-	DamagedFile Kind = "damaged-file"
-	LostFile    Kind = "lost-file"
+	SlowDisk       Kind = "slow-disk"
+	HungDisk       Kind = "hung-disk"
+	FullDisk       Kind = "full-disk"
+	FailingDisk    Kind = "failing-disk"
+	WipedDisk      Kind = "wiped-disk"
+	RolledBackDisk Kind = "old-disk"
+	RolledBackLog  Kind = "old-log"
+	DamagedFile    Kind = "damaged-file"
+	LostFile       Kind = "lost-file"
 )
 
 // These faults are actions of an operator.
 const (
-	Transfer    Kind = "transfer"
-	Snapshot    Kind = "snapshot"
-	Finalize    Kind = "finalize"
-	Upgrade     Kind = "upgrade"
-	AddKeys     Kind = "add-keys"
-	Backup      Kind = "backup"
-	Scheduled   Kind = "scheduled-backups"
-	Rebootstrap Kind = "bootstrap-again"
-	Move        Kind = "move"
-	AddRemove   Kind = "add-and-remove"
-	LeftBehind  Kind = "left-behind"
-	Restore     Kind = "restore"
-	Recover     Kind = "recover"
-	Recreate    Kind = "recreate"
-	Neglect     Kind = "neglect"
-	Misstep     Kind = "misstep"
-	StaleLeader Kind = "stale-leader"
+	Transfer         Kind = "transfer"
+	Snapshot         Kind = "snapshot"
+	Finalize         Kind = "finalize"
+	Upgrade          Kind = "upgrade"
+	AddKeys          Kind = "add-keys"
+	Backup           Kind = "backup"
+	ScheduledBackups Kind = "scheduled-backups"
+	Rebootstrap      Kind = "bootstrap-again"
+	Move             Kind = "move"
+	AddRemove        Kind = "add-and-remove"
+	LeftBehind       Kind = "left-behind"
+	Restore          Kind = "restore"
+	Recover          Kind = "recover"
+	Recreate         Kind = "recreate"
+	UnrepairedDamage Kind = "neglect"
+	OperatorMistake  Kind = "misstep"
+	StaleLeader      Kind = "stale-leader"
 )
 
 // A need is a condition that a cluster must meet for a kind of fault to be possible.
@@ -92,7 +92,7 @@ func hasOperator(c *Cluster) bool   { return !c.AutoJoin }
 func isStore(c *Cluster) bool       { return c.Machine == Store }
 func isCustom(c *Cluster) bool      { return c.Machine != Store }
 func isUntyped(c *Cluster) bool     { return c.Machine != Typed }
-func hasOldServers(c *Cluster) bool { return c.Held != 0 }
+func hasOldServers(c *Cluster) bool { return c.OldBinaries != 0 }
 func hasDigests(c *Cluster) bool    { return c.Machine == Streaming }
 
 var (
@@ -122,17 +122,17 @@ var choices = []choice{
 	{ClockDrift, 2, anyServers, nil},
 	{Suspend, 2, oneServer, nil},
 	{Hardships, 5, allServers, nil},
-	{Quiet, 3, allServers, nil},
-	{Death, 3, oneServer, []need{hasOperator, hasSpareVoter}},
-	{SlowMachine, 6, anyServers, []need{isCustom}},
+	{QuietRounds, 3, allServers, nil},
+	{PermanentLoss, 3, oneServer, []need{hasOperator, hasSpareVoter}},
+	{SlowStateMachine, 6, anyServers, []need{isCustom}},
 	{Diverge, 4, oneServer, []need{hasSpareVoter, hasDigests}},
-	{Stranger, 3, oneServer, []need{hasSpareVoter}},
+	{ForeignServer, 3, oneServer, []need{hasSpareVoter}},
 	{Clone, 1, oneServer, []need{hasOperator, hasSpareVoter}},
 
 	{CutLinks, 6, anyHost, nil},
 	{OneWayLinks, 6, anyHost, nil},
 	{SlowLinks, 4, anyHost, nil},
-	{NarrowLinks, 2, anyHost, nil},
+	{LowBandwidth, 2, anyHost, nil},
 	{DeadLinks, 3, anyHost, nil},
 	{ResetLinks, 5, anyHost, nil},
 
@@ -144,8 +144,8 @@ var choices = []choice{
 	{FullDisk, 4, []Target{Leader, Follower, Followers, All}, nil},
 	{FailingDisk, 3, oneServer, nil},
 	{WipedDisk, 5, oneServer, []need{hasSpareVoter}},
-	{OldDisk, 3, oneServer, []need{hasSpareVoter}},
-	{OldLog, 1, oneServer, []need{hasSpareVoter}},
+	{RolledBackDisk, 3, oneServer, []need{hasSpareVoter}},
+	{RolledBackLog, 1, oneServer, []need{hasSpareVoter}},
 	{DamagedFile, 3, oneServer, []need{hasSpareVoter}},
 
 	{Transfer, 6, oneServer, []need{hasSpareVoter}},
@@ -154,7 +154,7 @@ var choices = []choice{
 	{Upgrade, 12, anyServers, []need{hasOldServers}},
 	{AddKeys, 2, allServers, []need{isStore}},
 	{Backup, 4, oneServer, nil},
-	{Scheduled, 2, allServers, nil},
+	{ScheduledBackups, 2, allServers, nil},
 	{Rebootstrap, 2, oneServer, []need{hasOperator}},
 	{Move, 4, oneServer, []need{hasOperator, hasSpareVoter}},
 	{AddRemove, 4, oneServer, []need{hasOperator}},
@@ -162,19 +162,19 @@ var choices = []choice{
 	{Restore, 6, allServers, nil},
 	{Recover, 4, oneServer, []need{hasOperator}},
 	{Recreate, 2, allServers, nil},
-	{Misstep, 1, oneServer, []need{hasOperator}},
+	{OperatorMistake, 1, oneServer, []need{hasOperator}},
 	{StaleLeader, 1, []Target{Leader}, []need{hasOperator, hasSpareVoter}},
 }
 
 // drills are the kinds for [Plan.addDrills]. The list's length is prime, so that each drill is combined with every feature.
 var drills = []Kind{
-	OldDisk, Restore, Hardships, Misstep, AddKeys, Move, StaleLeader, Scheduled, LeftBehind, AddRemove, Recover, Hardships,
-	Backup, DamagedFile, Death, Rebootstrap, WipedDisk,
+	RolledBackDisk, Restore, Hardships, OperatorMistake, AddKeys, Move, StaleLeader, ScheduledBackups, LeftBehind, AddRemove,
+	Recover, Hardships, Backup, DamagedFile, PermanentLoss, Rebootstrap, WipedDisk,
 }
 
 // renamedKinds maps the names that earlier releases accepted to the kinds that now cover those faults.
 var renamedKinds = map[string]Kind{
-	"cut-after-report": PowerCut, "wrong-time": Scheduled, "deadline": Hardships, "outage": Hardships,
+	"cut-after-report": PowerCut, "wrong-time": ScheduledBackups, "deadline": Hardships, "outage": Hardships,
 	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
@@ -183,7 +183,7 @@ const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := append([]Kind{EarlyOutage, Degradation, Neglect, Overload, Access}, diagnosisKinds...)
+	all := append([]Kind{EarlyOutage, PersistentSlowness, UnrepairedDamage, Overload, Access}, diagnosisKinds...)
 	for _, c := range slices.Concat(choices, hardshipChoices) {
 		all = append(all, c.kind)
 	}

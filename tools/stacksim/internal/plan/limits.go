@@ -72,7 +72,7 @@ func (p *Plan) drawLimits(random *rand.Rand) {
 		p.Limits["deletionsPerTick"], p.Limits["startsPerTick"] = 8*p.Limits["deletionsPerTick"], 8*p.Limits["startsPerTick"]
 	}
 	// A client must have fewer concurrent writes than there are sessions, or its writes could evict each other's sessions for ever.
-	if sessions := min(p.Limits["sessionsMax"], p.Limits["CustomSessionsMax"]); sessions < p.Load.Crowd {
+	if sessions := min(p.Limits["sessionsMax"], p.Limits["CustomSessionsMax"]); sessions < p.Load.CrowdSize {
 		p.Limits["changesMax"] = sessions / 2
 	}
 }

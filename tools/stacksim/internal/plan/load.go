@@ -18,16 +18,16 @@ type Load struct {
 	ValueBytes int             // ValueBytes is the maximum length of a long value.
 	LongOneIn  int             // One in so many values is long.
 	TTLs       []time.Duration // A key's TTL is at most one of these. If there is none, transactions set no TTL.
-	Think      time.Duration   // Think is the longest pause between a caller's requests, except during a burst.
+	ThinkTime  time.Duration   // ThinkTime is the longest pause between a caller's requests, except during a burst.
 	Deadlines  []time.Duration // A request's timeout is at most one of these.
 
 	Watchers, Mirrors, Contenders int
-	// Crowd is the number of requests that are occasionally sent all at once, or 0 to send no such crowds.
-	Crowd int
+	// CrowdSize is the number of requests that are occasionally sent all at once, or 0 to send no such crowds.
+	CrowdSize int
 	// Duplicates makes callers resend earlier writes of a session much later, and reuse their sequence numbers for other writes.
 	Duplicates bool
-	// Meddles makes callers also delete the keys of locks.
-	Meddles bool
+	// DeletesLockKeys makes callers also delete the keys of locks.
+	DeletesLockKeys bool
 	// Nulls makes the JSON commands for a typed state machine contain null for each field that is not set.
 	Nulls bool
 }
@@ -50,14 +50,14 @@ const (
 // A Route is a way in which a caller reaches the cluster.
 type Route string
 
-// These are the routes of callers. A Mistaken caller sends invalid writes over HTTP.
+// These are the routes of callers. An InvalidWriter uses HTTP.
 const (
-	GoClient  Route = "go"
-	GRPC      Route = "grpc"
-	HTTP      Route = "http"
-	Script    Route = "script" // The caller creates a new Go client for each request.
-	Mistaken  Route = "mistaken"
-	InProcess Route = "in-process"
+	GoClient      Route = "go"
+	GRPC          Route = "grpc"
+	HTTP          Route = "http"
+	OneShotClient Route = "script" // The caller creates a new Go client for each request.
+	InvalidWriter Route = "mistaken"
+	InProcess     Route = "in-process"
 )
 
 // drawLoad returns a workload that uses only a random subset of the API, so that the chosen calls interact often.
@@ -66,14 +66,14 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	l := Load{
 		Keys:       OneOf(random, 2, 4, 8, 16, 60),
 		ValueBytes: OneOf(random, 100, 100, 600, 600, 600, 5_000, 5_000, 40_000, 400_000),
-		Think:      time.Duration(OneOf(random, 400, 1000, 2000, 4000)) * time.Millisecond,
+		ThinkTime:  time.Duration(OneOf(random, 400, 1000, 2000, 4000)) * time.Millisecond,
 		Deadlines:  append(someOf(random, 20*time.Millisecond, 300*time.Millisecond, time.Second), 15*time.Second),
-		Crowd:      OneOf(random, 0, 0, 10, 30, 100),
+		CrowdSize:  OneOf(random, 0, 0, 10, 30, 100),
 		Duplicates: random.IntN(3) > 0,
 	}
 	// TLS combined with long values and large crowds would make the seed about five times as expensive to simulate.
 	if cluster.TLS || cluster.Access {
-		l.ValueBytes, l.Crowd = min(l.ValueBytes, 40_000), min(l.Crowd, 30)
+		l.ValueBytes, l.CrowdSize = min(l.ValueBytes, 40_000), min(l.CrowdSize, 30)
 	}
 	if l.LongOneIn = 10 + l.ValueBytes/5_000; l.ValueBytes <= 5_000 {
 		l.LongOneIn = OneOf(random, 2, 10)
@@ -82,14 +82,14 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	if machine == Store {
 		calls = append(calls, List)
 		l.Watchers, l.Mirrors = OneOf(random, 0, 1, 2, 4), random.IntN(2)
-		l.Contenders, l.Meddles = []int{0, 2, 3}[seed/2%3], random.IntN(4) == 0
+		l.Contenders, l.DeletesLockKeys = []int{0, 2, 3}[seed/2%3], random.IntN(4) == 0
 		if random.IntN(2) == 0 {
 			l.TTLs, l.Calls = someOf(random, 2*time.Second, 10*time.Second, 5*time.Minute), []Call{Transact, Renew}
 		}
 	} else {
 		routes = append(routes, InProcess)
 	}
-	if machine == Store && l.Crowd == 100 && l.ValueBytes < 1000 {
+	if machine == Store && l.CrowdSize == 100 && l.ValueBytes < 1000 {
 		l.Keys = OneOf(random, l.Keys, 400)
 	}
 	if machine == Typed { // Values stay short, because a typed state machine encodes each command many times.
@@ -100,7 +100,7 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	for range OneOf(random, 3, 6, 9) {
 		l.Routes = append(l.Routes, OneOf(random, routes...))
 	}
-	l.Routes = append(l.Routes, OneOf(random, Script, Mistaken))
+	l.Routes = append(l.Routes, OneOf(random, OneShotClient, InvalidWriter))
 	return l
 }
 

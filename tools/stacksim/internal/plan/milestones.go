@@ -8,9 +8,9 @@ type Milestone string
 // These are the milestones. Each value completes a sentence in the log.
 const (
 	Started      Milestone = "has started"
-	Voted        Milestone = "has a new term"
+	NewTerm      Milestone = "has a new term"
 	Elected      Milestone = "leads"
-	Deposed      Milestone = "no longer leads"
+	SteppedDown  Milestone = "no longer leads"
 	Loaded       Milestone = "has installed a snapshot"
 	Compacted    Milestone = "has a new snapshot"
 	Reconfigured Milestone = "has new members"
@@ -21,7 +21,7 @@ const (
 // use up the few additional faults that are allowed.
 func drawMilestones(random *rand.Rand) map[Milestone]int {
 	oneIn := map[Milestone]int{Loaded: 1, Compacted: OneOf(random, 0, 20), Applied: OneOf(random, 0, 0, 200)}
-	for _, rare := range []Milestone{Started, Voted, Elected, Deposed, Reconfigured} {
+	for _, rare := range []Milestone{Started, NewTerm, Elected, SteppedDown, Reconfigured} {
 		oneIn[rare] = OneOf(random, 0, 0, 3, 8)
 	}
 	return oneIn

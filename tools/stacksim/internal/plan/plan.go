@@ -29,14 +29,14 @@ type Plan struct {
 	Cluster  Cluster
 	Entry    Entry
 	// OwnAddresses matters only for clients that connect through a load balancer or a tunnel.
-	OwnAddresses Reach
+	OwnAddresses Reachability
 	Load         Load
 	Timing       Timing
 	Faults       []Fault
 	// Limits overrides constants of the product. The keys are the names in [Limits].
 	Limits map[string]int
-	// Lacks lists the parts that [Plan.Without] has removed from the seed's plan.
-	Lacks []Part
+	// RemovedParts lists the parts that [Plan.Without] has removed from the seed's plan.
+	RemovedParts []Part
 	// Diagnose makes the run end by comparing the output of `driftless explain` with the injected faults.
 	Diagnose bool
 }
@@ -59,32 +59,32 @@ const (
 )
 
 // IsBalancer reports whether the entry is a load balancer, which may lead to any server that is ready.
-func (e Entry) IsBalancer() bool { return e == Balancer || e == StickyBalancer || e.SeesStreams() }
+func (e Entry) IsBalancer() bool { return e == Balancer || e == StickyBalancer || e.BalancesStreams() }
 
-// SeesStreams reports whether the entry is a load balancer that picks a server per gRPC stream instead of per connection.
-func (e Entry) SeesStreams() bool { return e == StreamBalancer || e == StickyStreamBalancer }
+// BalancesStreams reports whether the entry is a load balancer that picks a server per gRPC stream instead of per connection.
+func (e Entry) BalancesStreams() bool { return e == StreamBalancer || e == StickyStreamBalancer }
 
-// A Reach says what a Go client behind a load balancer or tunnel connects to if it dials a member's own address.
-type Reach string
+// A Reachability says what a Go client behind a load balancer or tunnel connects to if it dials a member's own address.
+type Reachability string
 
 // These are the places to which a member's own address can lead.
 const (
-	Reachable Reach = "to the members"
-	Refused   Reach = "to closed ports"
-	Dropped   Reach = "to a firewall that drops all packets"
-	Foreign   Reach = "to another cluster"
+	Reachable Reachability = "to the members"
+	Refused   Reachability = "to closed ports"
+	Dropped   Reachability = "to a firewall that drops all packets"
+	Foreign   Reachability = "to another cluster"
 )
 
-// A Machine is a kind of state machine.
-type Machine string
+// A MachineKind is a kind of state machine.
+type MachineKind string
 
 // These are the kinds of state machine.
 const (
-	Store     Machine = "store"
-	Custom    Machine = "custom"    // Custom has only the required methods.
-	Streaming Machine = "streaming" // Streaming can also freeze, stream and digest its state.
-	Durable   Machine = "durable"   // Durable keeps its state in a database, and its snapshots have no known length.
-	Typed     Machine = "typed"     // Package typed builds this state machine from a Go value.
+	Store     MachineKind = "store"
+	Custom    MachineKind = "custom"    // Custom has only the required methods.
+	Streaming MachineKind = "streaming" // Streaming can also freeze, stream and digest its state.
+	Durable   MachineKind = "durable"   // Durable keeps its state in a database, and its snapshots have no known length.
+	Typed     MachineKind = "typed"     // Package typed builds this state machine from a Go value.
 )
 
 // Copies says which initial members start with data that their custom state machine held before the cluster existed.
@@ -101,7 +101,7 @@ const (
 // A Cluster describes how the servers are configured.
 type Cluster struct {
 	Servers       int
-	Machine       Machine
+	Machine       MachineKind
 	AutoJoin      bool // The servers create and join the cluster without an operator.
 	Invites       bool // The application adds and moves servers with Server.Invite.
 	TLS           bool
@@ -112,28 +112,28 @@ type Cluster struct {
 	UnequalLeases bool // If Leases is set, each start of a server enables lease reads at random.
 	LogEntries    uint32
 	LogBytes      uint32 // LogBytes limits the size of the log. Zero selects the default.
-	Events        int
-	// LongMemory is the ID of a server that retains far more watch events than the other servers, or 0 if there is none.
-	LongMemory uint32
-	QuotaBytes int64
+	WatchHistory  int
+	// LongHistoryServer is the ID of a server that retains far more watch events than the other servers, or 0 if there is none.
+	LongHistoryServer uint32
+	QuotaBytes        int64
 
-	SnapshotEvery uint32
-	ExistingData  Copies
-	OddCopy       bool // With UnequalCopies, only the first server's copy differs from the rest.
-	VaryingBytes  bool // A custom state machine saves different bytes each time, even for the same state.
-	Batching      bool // A custom state machine applies commands in batches.
-	Versioned     bool // A custom state machine accepts transactions only from its version 2 on.
+	SnapshotEvery    uint32
+	ExistingData     Copies
+	FirstCopyDiffers bool // With UnequalCopies, only the first server's copy differs from the rest.
+	VaryingBytes     bool // A custom state machine saves different bytes each time, even for the same state.
+	Batching         bool // A custom state machine applies commands in batches.
+	Versioned        bool // A custom state machine accepts transactions only from its version 2 on.
 	// These are options of an on-disk state machine. Declared wraps it in a statemachine.Declared, CommitsEach commits after every
-	// command, and QueriesBeside serves queries concurrently with commands.
-	Declared, CommitsEach, QueriesBeside bool
+	// command, and ConcurrentQueries serves queries concurrently with commands.
+	Declared, CommitsEach, ConcurrentQueries bool
 	// ResponseBytes limits the responses of a custom state machine. Zero selects the default.
 	ResponseBytes int
-	// Held has a bit for each server that starts with an older binary. That binary has version 1 of the state machine if Versioned
-	// is set, and otherwise supports only the feature level HeldRelease.
-	Held, HeldRelease uint32
+	// OldBinaries has a bit for each server that starts with an older binary. That binary has version 1 of the state machine if
+	// Versioned is set, and otherwise supports only the feature level OldFeatureLevel.
+	OldBinaries, OldFeatureLevel uint32
 
 	ElectionTimeout time.Duration // Zero selects the default.
-	WrongClocks     time.Duration // WrongClocks is the largest error of a machine's wall clock.
+	ClockErrorMax   time.Duration // ClockErrorMax is the largest error of a machine's wall clock.
 }
 
 // A Timing describes the latencies of a run, and how often goroutines stall or unplanned faults begin.
@@ -142,8 +142,8 @@ type Timing struct {
 	// At one in DelayOneIn locks and selects, a goroutine is delayed for up to DelayMax. Zero disables the delays.
 	DelayOneIn int
 	DelayMax   time.Duration
-	// FaultsAtOnce lets faults begin while the cluster is still being created.
-	FaultsAtOnce bool
+	// FaultsDuringCreation lets faults begin while the cluster is still being created.
+	FaultsDuringCreation bool
 	// Before most faults, about one in TrapOneIn sites is chosen to stall a goroutine. One in StrikeOneIn of the first visits
 	// to a site starts an additional fault. Zero disables either feature.
 	TrapOneIn, StrikeOneIn int
@@ -156,38 +156,38 @@ type Target string
 
 // These are the targets of faults.
 const (
-	Leader    Target = "the leader"
-	Follower  Target = "a follower"
-	Previous  Target = "the server that was hit last"
-	First     Target = "the first server"
-	Favourite Target = "the server of the sticky balancer of streams"
-	Followers Target = "all followers"
-	All       Target = "all servers"
-	Client    Target = "a client"
+	Leader        Target = "the leader"
+	Follower      Target = "a follower"
+	Previous      Target = "the server that was hit last"
+	First         Target = "the first server"
+	StickyBackend Target = "the server of the sticky balancer of streams"
+	Followers     Target = "all followers"
+	All           Target = "all servers"
+	Client        Target = "a client"
 )
 
 // A Fault is a temporary failure, or an operator's action.
 type Fault struct {
-	Number int // Number is the fault's position in the seed's complete plan, starting at 1.
-	Kind   Kind
-	Target Target
-	After  time.Duration // After is the delay since the previous fault began, or since it ended if it ran alone.
-	Lasts  time.Duration
+	Number   int // Number is the fault's position in the seed's complete plan, starting at 1.
+	Kind     Kind
+	Target   Target
+	After    time.Duration // After is the delay since the previous fault began, or since it ended if it ran alone.
+	Duration time.Duration
 	// AwaitsService delays the fault until the earlier faults have ended, and a client has had time to complete a write.
 	AwaitsService bool
 	// IsDrill pauses the callers during the fault, which makes the fault cheap to simulate.
 	IsDrill bool
 	// Hardships lists the persistent faults that make up a fault of the kind Hardships, EarlyOutage or Recreate.
 	Hardships []Hardship
-	// Details seeds the fault's own random choices, so that they stay the same when shrinking removes other faults.
-	Details uint64
+	// Seed determines the fault's own random choices, so that they stay the same when shrinking removes other faults.
+	Seed uint64
 }
 
 func (f Fault) String() string {
 	if len(f.Hardships) > 0 {
-		return fmt.Sprintf("fault %d: %s %v, for %v", f.Number, f.Kind, f.Hardships, f.Lasts)
+		return fmt.Sprintf("fault %d: %s %v, for %v", f.Number, f.Kind, f.Hardships, f.Duration)
 	}
-	return fmt.Sprintf("fault %d: %s, at %s, for %v", f.Number, f.Kind, f.Target, f.Lasts)
+	return fmt.Sprintf("fault %d: %s, at %s, for %v", f.Number, f.Kind, f.Target, f.Duration)
 }
 
 // Only returns a copy of the plan that keeps only the faults with the given numbers.
@@ -215,7 +215,7 @@ func (p Plan) Has(kind Kind) bool {
 
 // KeepsCluster reports whether the same cluster answers at the members' addresses throughout the run.
 func (p Plan) KeepsCluster() bool {
-	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, Stranger, Neglect}, p.Has)
+	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, ForeignServer, UnrepairedDamage}, p.Has)
 }
 
 // A Part is a feature of a plan, other than a planned fault, that shrinking tries to remove from a failing run.
@@ -235,13 +235,13 @@ func (p Plan) Without(parts ...Part) Plan {
 		case "limits":
 			p.Limits = baseLimits()
 		case "crowds":
-			p.Load.Crowd = 0
+			p.Load.CrowdSize = 0
 		case "locks":
 			p.Load.Contenders = 0
 		case "watches":
 			p.Load.Watchers, p.Load.Mirrors = 0, 0
 		}
 	}
-	p.Lacks = slices.Concat(p.Lacks, parts)
+	p.RemovedParts = slices.Concat(p.RemovedParts, parts)
 	return p
 }

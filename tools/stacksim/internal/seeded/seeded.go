@@ -8,7 +8,7 @@
 //   - The seed determines the order of goroutines and every random number, including those of math/rand/v2 and crypto/rand.
 //   - One goroutine runs at a time, until it blocks or, if it belongs to a [Process], reaches a checkpoint or a site. The
 //     simulator's own state therefore needs no locks.
-//   - Garbage is collected only by [Collect].
+//   - Garbage is collected only by [CollectGarbage].
 package seeded
 
 import (
@@ -66,8 +66,8 @@ func Run(options Options, main func()) error {
 	return nil
 }
 
-// Collect waits until all other goroutines are blocked, and then collects garbage. Only one goroutine may call it.
-func Collect() { runtimeHooks.collect() }
+// CollectGarbage waits until all other goroutines are blocked, and then collects garbage. Only one goroutine may call it.
+func CollectGarbage() { runtimeHooks.collect() }
 
 // Goroutines returns the number of goroutines in the simulation, not counting the caller.
 func Goroutines() int { return runtimeHooks.goroutines() }

@@ -10,8 +10,8 @@ const RareVisits = 6
 
 func current() *Process { return (*Process)(runtimeHooks.process()) }
 
-// Outside takes the calling goroutine out of its process, so that nothing delays it until it calls the returned function.
-func Outside() (reenter func()) {
+// LeaveTemporarily takes the calling goroutine out of its process, so that nothing delays it until it calls the returned function.
+func LeaveTemporarily() (reenter func()) {
 	p := current()
 	Leave()
 	return p.Enter
@@ -49,13 +49,13 @@ func observe(inspect func(probe.Observer)) {
 	}
 }
 
-// Guards returns, by file, how often each instrumented condition has been false and true in this run.
-func Guards() map[string][]result.Guard {
-	guards := map[string][]result.Guard{}
+// Coverage returns, by file, how often each instrumented condition has been false and true in this run.
+func Coverage() map[string][]result.BranchCounts {
+	guards := map[string][]result.BranchCounts{}
 	for _, site := range probe.Sites {
 		if site.IsGuard {
 			guards[site.File] = append(guards[site.File],
-				result.Guard{site.Line, site.Outcomes[0].Visits, site.Outcomes[1].Visits})
+				result.BranchCounts{site.Line, site.Outcomes[0].Visits, site.Outcomes[1].Visits})
 		}
 	}
 	return guards

@@ -60,10 +60,10 @@ func run(w *world.World) {
 	ctx, stopCollecting := context.WithCancel(context.Background())
 	go func() {
 		for seeded.Sleep(ctx, collectEvery) {
-			seeded.Collect()
+			seeded.CollectGarbage()
 		}
 	}()
-	go w.MeasureService(ctx)
+	go w.MonitorAvailability(ctx)
 	stopForeignServer := w.StartForeignServer()
 	stopBalancers := w.StartStreamBalancers()
 	clients := workload.Start(w)

@@ -52,7 +52,7 @@ func (wl *Workload) startApplications(ctx context.Context) {
 	for n, planned := range w.Plan.Load.Applications {
 		a := &application{host: wl.newHost(ApplicationHosts[n], w.TLS(world.ClientName)), Application: planned}
 		a.name = fmt.Sprint("application-", n+1)
-		a.entryAddresses = w.Entrances(a.Entry)
+		a.entryAddresses = w.Endpoints(a.Entry)
 		wl.applications = append(wl.applications, a)
 		a.byteTime = a.ByteTime
 		wl.start(func() {
@@ -76,7 +76,7 @@ func (a *application) run(ctx context.Context) {
 	w := a.world
 	a.generation = w.Model.Generation()
 	a.cluster = 0
-	if a.generation > 0 || w.Plan.Has(plan.Stranger) {
+	if a.generation > 0 || w.Plan.Has(plan.ForeignServer) {
 		if a.cluster = w.Cluster; a.cluster == 0 {
 			return
 		}
@@ -84,7 +84,7 @@ func (a *application) run(ctx context.Context) {
 	ctx, a.restart = context.WithCancel(ctx)
 	a.renewClient()
 	for turn := 0; seeded.Sleep(ctx, a.Pause/4+rand.N(a.Pause*3/4)); turn++ {
-		if a.hushed && !w.IsEnduring {
+		if a.paused && !w.HasHardships {
 			a.wait = wait{}
 			continue
 		}
@@ -161,7 +161,7 @@ func (a *application) watch(ctx context.Context, cluster, after uint64) error {
 		if a.noteServed(); err != nil {
 			return err
 		}
-		followed.Deliver(model.Event{Item: model.Item{Key: e.Key, Value: model.Label(e.Value), Revision: e.Revision}})
+		followed.Deliver(model.Event{Item: model.Item{Key: e.Key, Value: model.Fingerprint(e.Value), Revision: e.Revision}})
 		if a.Habit == plan.NewWatches {
 			break
 		}
@@ -170,7 +170,7 @@ func (a *application) watch(ctx context.Context, cluster, after uint64) error {
 }
 
 func (a *application) watchAfresh(ctx context.Context) {
-	w, tick := a.world, a.world.Model.Now().Get(tickKey).Revision
+	w, tick := a.world, a.world.Model.CurrentState().Get(tickKey).Revision
 	if tick == 0 || w.Cluster == 0 {
 		a.noteServed()
 		return
@@ -178,7 +178,7 @@ func (a *application) watchAfresh(ctx context.Context) {
 	a.renewClient()
 	cluster, after, began := w.Cluster, tick-1-rand.N(min(tick, 300)), w.Now()
 	err := a.watch(ctx, cluster, after)
-	if reasonOf(err) == protocol.Forgotten && w.Allowance == 0 && w.ServesFrom()+FailoverTime < began && a.hasRoute() {
+	if reasonOf(err) == protocol.Forgotten && w.FailoverAllowance == 0 && w.FailoverStart()+FailoverTime < began && a.hasRoute() {
 		a.hosts[1].checkNoneRemembers(w.Model.Watch(a.name, tickKey, cluster, after), cluster)
 	}
 }
@@ -216,7 +216,7 @@ func (a *application) holdLock(ctx context.Context) {
 	a.needsNothing = true
 	isLost := !seeded.Sleep(wanted.lock.Context(), rand.N(wanted.ttl))
 	a.needsNothing = false
-	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.exemption() == "" {
+	if isLost && ctx.Err() == nil && w.FailoverStart()+a.limit() < began && a.exemption() == "" {
 		w.Fail(result.Served, "%s has lost its lock without a fault: %v", a.name, context.Cause(wanted.lock.Context()))
 	}
 	a.release(wanted)

@@ -23,8 +23,8 @@ const (
 // repaired, or the application is still waiting, and the cluster has a quorum.
 func (a *application) isFailoverDue() bool {
 	w := a.world
-	isRecent := w.Now()-w.ChangedAt() < 2*time.Second || a.since != 0
-	return w.IsEnduring && w.HasQuorum() && !w.HasSlowDisks() && a.exemption() == "" && (isRecent || w.Allowance == 0)
+	isRecent := w.Now()-w.LastFaultChange() < 2*time.Second || a.since != 0
+	return w.HasHardships && w.HasQuorum() && !w.HasSlowDisks() && a.exemption() == "" && (isRecent || w.FailoverAllowance == 0)
 }
 
 // writeSteadily starts writes at a fixed rate, even if earlier writes are still waiting for their responses.

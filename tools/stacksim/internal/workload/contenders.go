@@ -29,7 +29,7 @@ func (h *host) contend(ctx context.Context) {
 	c.own = h.newClient(h.entryAddresses(), 0)
 	defer c.own.Close() //nolint:errcheck // as in host.close
 	// Send a read first, because a client accepts any cluster as its own until it has been served.
-	if h.world.Plan.Has(plan.Stranger) {
+	if h.world.Plan.Has(plan.ForeignServer) {
 		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
 	}
 	for h.think(ctx) {
@@ -55,7 +55,7 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 		if rand.N(4) == 0 {
 			c.world.Result.Events["holders paused"]++
 			duration := rand.N(2 * wanted.ttl)
-			c.world.Unsettle(duration)
+			c.world.AllowDelays(duration)
 			c.self.Pause(duration)
 		}
 	}
@@ -101,7 +101,7 @@ func (c *contender) giveUpEarly(ctx context.Context) {
 	if isScript {
 		return
 	}
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	c.tasks.Go(func() {
 		seeded.Sleep(ctx, probeTimeout) // The cancelled request may still be in flight.
 		w.Await(result.RefusedNever, "the release of "+wanted.key, func() error {
@@ -129,7 +129,7 @@ func (wl *Workload) claim(ctx context.Context, take locker, c *claim, timeout ti
 	if c.lock, c.failure = take(ctx, c.key, []byte(c.value), c.ttl); c.failure == nil {
 		wl.world.Result.Events["locks acquired"]++
 	}
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	wl.locks.check(c)
 	wl.locks.checkWasTaken(c, began)
 	wl.tasks.Go(func() { wl.locks.checkHoldTime(c) })
@@ -150,7 +150,7 @@ func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
 	body := fmt.Appendf(nil, `{"key":%q,"value":%q,"ttl":"%v","wait":"%v"}`, c.key, c.value, c.ttl, wait)
 	sent, to := w.Now(), destination{address: h.anyServer(), cluster: w.Cluster}
 	body, _, c.failure = t.roundTrip(ctx, t.newRequest(to, http.MethodPost, "/v1/lock", url.Values{}, body))
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	if h.locks.check(c); c.failure != nil {
 		return c.failure
 	}

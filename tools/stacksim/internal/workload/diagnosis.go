@@ -38,8 +38,8 @@ func (wl *Workload) PutBehindBalancer(name string, timeout time.Duration) error 
 	return put()
 }
 
-// Reader creates an extra client with its own TLS settings, and returns a function that reads a key. The model is not told.
-func (wl *Workload) Reader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
+// NewReader creates an extra client with its own TLS settings, and returns a function that reads a key. The model is not told.
+func (wl *Workload) NewReader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
 	h := wl.newHost(Hosts[1], settings)
 	send := h.newRoute(via)
 	return func() error {

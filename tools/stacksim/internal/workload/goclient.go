@@ -13,7 +13,7 @@ import (
 
 // viaClient is the route through the host's long-lived Go client.
 func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error) {
-	r.Bound = h.served && r.isConditional() && !h.custom()
+	r.PinnedToCluster = h.served && r.isConditional() && !h.custom()
 	outcome, err := h.sendWith(ctx, h.client, r)
 	h.served = h.served || err == nil
 	return outcome, err
@@ -25,7 +25,7 @@ func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, err
 	if err != nil {
 		return model.Refused, err
 	}
-	c := h.newClient(seeded.OneOf(h.world.Entrances(h.world.Plan.Entry), []string{h.anyServer()}), cluster)
+	c := h.newClient(seeded.OneOf(h.world.Endpoints(h.world.Plan.Entry), []string{h.anyServer()}), cluster)
 	defer c.Close() //nolint:errcheck // as in host.close
 	defer time.AfterFunc(h.drawTimeout(), func() { _ = c.Close() }).Stop()
 	return h.sendWith(ctx, c, r)

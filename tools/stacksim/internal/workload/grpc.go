@@ -106,7 +106,7 @@ func (t grpcTransport) read(ctx context.Context, to destination, r *request) err
 		Prefix: r.Range.Prefix, After: r.Range.After, Limit: uint32(cmp.Or(r.pageItems, r.Range.Limit)),
 		KeysOnly: r.Range.KeysOnly, Freshness: mode, StalenessMaxMs: boundMs,
 	}
-	if end := kv.PrefixEnd(r.Range.Prefix); r.Holder != nil && rand.N(2) == 0 && utf8.ValidString(end) {
+	if end := kv.PrefixEnd(r.Range.Prefix); r.Identity != nil && rand.N(2) == 0 && utf8.ValidString(end) {
 		wanted.From, wanted.To, wanted.Prefix = r.Range.Prefix, end, ""
 	}
 	switch {

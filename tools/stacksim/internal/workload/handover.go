@@ -13,9 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// HandOver has clients queue for a lock one after the other. Each client must get the lock in order and soon after the previous
+// CheckLockHandover has clients queue for a lock one after the other. Each client must get the lock in order and soon after the previous
 // holder, keep the lock until it unlocks, and learn promptly if somebody else deletes the lock's key.
-func (wl *Workload) HandOver(within time.Duration) {
+func (wl *Workload) CheckLockHandover(within time.Duration) {
 	w := wl.world
 	if w.Plan.Load.Contenders == 0 || !wl.isSupported(newWrite(model.Transact)) {
 		return

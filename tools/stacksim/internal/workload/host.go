@@ -58,7 +58,7 @@ func (wl *Workload) newHost(address string, settings *tls.Config) *host {
 }
 
 // entryAddresses returns the addresses with which this seed's clients are configured.
-func (wl *Workload) entryAddresses() []string { return wl.world.Entrances(wl.world.Plan.Entry) }
+func (wl *Workload) entryAddresses() []string { return wl.world.Endpoints(wl.world.Plan.Entry) }
 
 // connection returns the host's plain gRPC connection to an address, and creates the connection on first use.
 func (h *host) connection(address string) *grpc.ClientConn {
@@ -119,11 +119,11 @@ var errClusterUnknown = errors.New("not sent, since the cluster's number is not 
 func (wl *Workload) clusterFor(r *request) (uint64, error) {
 	wl.lastCluster = cmp.Or(wl.world.Cluster, wl.lastCluster)
 	switch {
-	case !r.isConditional() && !wl.world.Plan.Has(plan.Stranger) && (wl.lastCluster == 0 || rand.N(2) == 0):
+	case !r.isConditional() && !wl.world.Plan.Has(plan.ForeignServer) && (wl.lastCluster == 0 || rand.N(2) == 0):
 		return 0, nil
 	case wl.lastCluster == 0:
 		return 0, errClusterUnknown
 	}
-	r.Bound = true
+	r.PinnedToCluster = true
 	return wl.lastCluster, nil
 }

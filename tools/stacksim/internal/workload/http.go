@@ -43,7 +43,7 @@ type httpAnswer struct {
 
 func (a *httpAnswer) item() model.Item {
 	ttl, _ := time.ParseDuration(a.TTL) // A missing TTL is parsed as 0.
-	return model.Item{Key: a.Key, Value: model.Label(append(a.Base64, a.Value...)), Revision: a.Revision, TTL: ttl}
+	return model.Item{Key: a.Key, Value: model.Fingerprint(append(a.Base64, a.Value...)), Revision: a.Revision, TTL: ttl}
 }
 
 // newRequest returns a request that names the destination's cluster and session.

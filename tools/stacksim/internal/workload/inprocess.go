@@ -35,7 +35,7 @@ func (c *inProcessCaller) send(ctx context.Context, r *request) (model.Outcome, 
 	}
 	call := cmp.Or(c.idle, &server.Call{})
 	var read []byte
-	c.idle, call.Command, call.Look = nil, nil, func() { read = bytes.Clone(p.Program.Machine.Query(c.encode(r))) }
+	c.idle, call.Command, call.Look = nil, nil, func() { read = bytes.Clone(p.StateMachine.Machine.Query(c.encode(r))) }
 	call.Mode, call.Staleness = r.mode()
 	if r.writes() {
 		call.Command = c.encode(r)
@@ -54,10 +54,10 @@ func (c *inProcessCaller) send(ctx context.Context, r *request) (model.Outcome, 
 		r.Term, send = 0, func(ctx context.Context, _ *server.Server, call *server.Call) ([]byte, error) {
 			return p.Service.Apply(ctx, call.Command)
 		}
-	case p.Program.QueryBeside != nil:
+	case p.StateMachine.QueryConcurrently != nil:
 		send = func(ctx context.Context, _ *server.Server, _ *server.Call) (_ []byte, err error) {
 			if err = p.Service.Barrier(ctx); err == nil {
-				read = p.Program.QueryBeside(context.WithoutCancel(ctx), c.encode(r))
+				read = p.StateMachine.QueryConcurrently(context.WithoutCancel(ctx), c.encode(r))
 			}
 			return nil, err
 		}

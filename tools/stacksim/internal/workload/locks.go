@@ -84,7 +84,7 @@ func (l *locks) check(c *claim) {
 	case c.gone && !c.revoked:
 		w.Fail(result.OneHolder, "the holder of token %d trusts %s, which is gone", c.token, c.key)
 	case c.gone && l.owners[c.key] != c:
-		w.Exempt(result.HolderOusted)
+		w.Exempt(result.LockKeyChanged)
 	}
 }
 
@@ -98,7 +98,7 @@ func (l *locks) checkWasTaken(c *claim, began time.Duration) {
 
 // checkClosed checks that a client whose Close returned no error has released the lock that its caller stopped waiting for.
 func (l *locks) checkClosed(c *claim, err error) {
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	c.closedCleanly = c.failure != nil && err == nil && !l.world.Model.HasEndedSessions()
 	l.check(c)
 }

@@ -15,41 +15,41 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A Demand says how soon clients must be served in a quiet round, in which only a few requests are sent and nothing else.
-type Demand struct {
+// A RoundLimit says how soon clients must be served in a quiet round, in which only a few requests are sent and nothing else.
+type RoundLimit struct {
 	Within time.Duration
-	// Shaken says that a server has just failed or handed over the leadership, so that a single attempt may get no response.
-	Shaken bool
-	// Silent says that a server has lost power, so a watch may be stuck on it for a while. Only applications check that delay.
-	Silent bool
+	// AfterFailover says that a server has just failed or handed over the leadership, so that a single attempt may get no response.
+	AfterFailover bool
+	// AfterPowerLoss says that a server has lost power, so a watch may be stuck on it for a while. Only applications check that delay.
+	AfterPowerLoss bool
 }
 
-// Hush pauses the callers, and waits for their running requests. Watchers continue, and applications stay active during hardships.
-func (wl *Workload) Hush() (resume func()) {
-	wasHushed := wl.hushed
-	wl.hushed = true
+// PauseCallers also waits for the callers' running requests. Watchers continue, and applications stay active during hardships.
+func (wl *Workload) PauseCallers() (resume func()) {
+	wasPaused := wl.paused
+	wl.paused = true
 	wl.world.Await(result.Recovers, "the callers' deadlines", func() error {
 		if wl.busy > 0 {
 			return fmt.Errorf("%d calls have not returned", wl.busy)
 		}
 		return nil
 	})
-	return func() { wl.hushed = wasHushed }
+	return func() { wl.paused = wasPaused }
 }
 
-// Round sends a few requests at once, or sometimes a crowd. Each request must be answered in time, and its change must reach the
+// QuietRound sends a few requests at once, or sometimes a crowd. Each request must be answered in time, and its change must reach the
 // watchers in time. There is no other traffic that could hide a lost wake-up in the server.
-func (wl *Workload) Round(d Demand) {
+func (wl *Workload) QuietRound(d RoundLimit) {
 	w := wl.world
 	w.Result.Events["quiet rounds"]++
 	var all sync.WaitGroup
 	count := 1 + rand.N(3)
-	if rand.N(6) == 0 && !d.Shaken {
+	if rand.N(6) == 0 && !d.AfterFailover {
 		defer time.Sleep(time.Second) // A crowd may fill a tiny log, which is compacted only twice a second.
-		count = max(count, w.Plan.Load.Crowd)
+		count = max(count, w.Plan.Load.CrowdSize)
 		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may force the requests to run one at a time.
 	}
-	if !d.Shaken {
+	if !d.AfterFailover {
 		wl.settleWatchers()
 	}
 	isLate := wl.stopwatch(d.Within + time.Second)
@@ -57,12 +57,12 @@ func (wl *Workload) Round(d Demand) {
 		all.Go(func() {
 			wl.process.Enter()
 			time.Sleep(rand.N(seeded.OneOf(1, 4*w.Plan.Timing.Network)))
-			seeded.OneOf(wl.hosts...).demand(d)
+			seeded.OneOf(wl.hosts...).expectService(d)
 		})
 	}
 	all.Wait()
-	revision := w.Model.Now().Revision
-	for err := wl.checkWatchers(revision); err != nil && !d.Silent; err = wl.checkWatchers(revision) {
+	revision := w.Model.CurrentState().Revision
+	for err := wl.checkWatchers(revision); err != nil && !d.AfterPowerLoss; err = wl.checkWatchers(revision) {
 		if isLate() {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
@@ -70,8 +70,8 @@ func (wl *Workload) Round(d Demand) {
 	}
 }
 
-// Flood writes many keys that expire at about the same time. The keys have their own prefix, so most watchers stay idle.
-func (wl *Workload) Flood() {
+// WriteExpiringKeys writes many keys that expire at about the same time. The keys have their own prefix, so most watchers stay idle.
+func (wl *Workload) WriteExpiringKeys() {
 	if wl.custom() || !wl.isSupported(newWrite(model.Transact)) || wl.HasSmallQuota() {
 		return
 	}
@@ -101,9 +101,9 @@ func (wl *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
 	return func() bool { return wl.world.Now()-wl.world.Stalled-begun > limit }
 }
 
-func (h *host) demand(d Demand) {
+func (h *host) expectService(d RoundLimit) {
 	w, r, name := h.world, h.drawRequest(), seeded.OneOf(plan.GoClient, plan.GoClient, plan.HTTP, plan.GRPC)
-	if name == plan.GRPC && d.Shaken { // A plain gRPC call is never retried, so it can't be expected to survive a failover.
+	if name == plan.GRPC && d.AfterFailover { // A plain gRPC call is never retried, so it can't be expected to survive a failover.
 		name = plan.HTTP
 	}
 	isLate, supported := h.stopwatch(d.Within), h.isSupported(r)
@@ -116,24 +116,24 @@ func (h *host) demand(d Demand) {
 	case reason == protocol.NotUpgraded && (!supported || w.Plan.Load.Nulls):
 		w.Exempt(result.NotFinalized)
 	case reason == protocol.QuotaExceeded, reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0),
-		reason == protocol.LogFull && name == plan.GRPC, reason == protocol.SessionEnded && d.Shaken:
+		reason == protocol.LogFull && name == plan.GRPC, reason == protocol.SessionEnded && d.AfterFailover:
 		w.Exempt(result.AtLimit)
-	case d.Shaken && name == plan.HTTP && outcomeOf(err) == model.Unknown:
+	case d.AfterFailover && name == plan.HTTP && outcomeOf(err) == model.Unknown:
 		w.Exempt(result.AttemptFails)
 	default:
 		w.Fail(result.Prompt, "%v has failed: %v", r, err)
 	}
 }
 
-// Ask sends a query that keeps a custom state machine busy for the duration cost.
-func (wl *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
-	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
+// SendSlowQuery sends a query that keeps a custom state machine busy for the duration cost.
+func (wl *Workload) SendSlowQuery(ctx context.Context, via plan.Route, cost time.Duration) {
+	read := newRead(model.Range{Key: world.SlowQueryKey + cost.String()})
 	read.Staleness = seeded.OneOf(0, 0, model.AnyAge)
 	_ = wl.perform(ctx, "a costly caller", wl.hosts[1].newRoute(via), read, time.Minute)
 }
 
-// AskForPanic sends a query that makes a custom state machine panic. The query may fail, but the server must keep running.
-func (wl *Workload) AskForPanic() {
+// SendPanickingQuery sends a query that makes a custom state machine panic. The query may fail, but the server must keep running.
+func (wl *Workload) SendPanickingQuery() {
 	via := wl.hosts[1].newRoute(seeded.OneOf(plan.GoClient, plan.GRPC, plan.HTTP))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

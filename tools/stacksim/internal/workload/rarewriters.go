@@ -33,7 +33,7 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 	wl.process.Enter()
 	h := *wl.hosts[0]
 	h.rareKeysSent = new(int)
-	c := h.newClient(wl.world.Entrances(entry), wl.world.Cluster)
+	c := h.newClient(wl.world.Endpoints(entry), wl.world.Cluster)
 	defer c.Close() //nolint:errcheck // The world checks that no connection stays open.
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
 	for repetitions := 0; seeded.Sleep(ctx, rarePause); {
@@ -42,7 +42,7 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 		if wl.perform(ctx, "a rare writer", via, put, plan.LongDeadline) != nil {
 			continue
 		}
-		copies := wl.world.Model.Repetitions(put.Command)
+		copies := wl.world.Model.Duplicates(put.Command)
 		// With slow disks no server refuses a write, so even a resend that never reaches the log is needless.
 		if wl.world.HasSlowDisks() {
 			copies = max(copies, *h.rareKeysSent-1)

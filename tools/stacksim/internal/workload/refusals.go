@@ -17,7 +17,7 @@ import (
 
 // checkOutcome has the model check a request's outcome, and checks that the reason for a failure is plausible.
 func (wl *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	w := wl.world
 	w.Result.Events["requests "+string(outcome)]++
 	if outcome == model.Answered && err != nil { // The write took effect, but its response was too long to be delivered.
@@ -30,7 +30,7 @@ func (wl *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 		w.Fail(result.AllOrNothing, "%v has ended without an error before its last page", r)
 	}
 	if outcome == model.Answered && w.ShowsUncomparedCopy(&r.Request) {
-		w.Exempt(result.CopyUncompared)
+		w.Exempt(result.InitialDataDiffers)
 		return
 	}
 	w.Model.Return(&r.Request, outcome, err)
@@ -44,7 +44,7 @@ func (wl *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 	}
 	// A new cluster opens sessions over HTTP only once all its members have answered.
 	isTooEarly := w.Cluster == 0 && err != nil && strings.Contains(err.Error(), "sessions over HTTP")
-	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !wl.isSupported(r) && !isTooEarly {
+	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.OldBinaries == 0 && !wl.isSupported(r) && !isTooEarly {
 		w.Fail(result.RefusalsTrue, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
@@ -59,7 +59,7 @@ var transientReasons = []string{
 func (wl *Workload) mayFailWith(r *request, err error) bool {
 	w, reason := wl.world, reasonOf(err)
 	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
-		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.Repetitions(r.Command) > 0)
+		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.Duplicates(r.Command) > 0)
 	}
 	switch reason {
 	case protocol.NotUpgraded: // Sessions over HTTP need feature level 2.
@@ -67,9 +67,9 @@ func (wl *Workload) mayFailWith(r *request, err error) bool {
 	case protocol.BadRequest: // A valid request gets this error only if its body took too long to arrive.
 		return w.Now()-r.Began >= 10*time.Second
 	case protocol.Restoring, protocol.WrongCluster:
-		return w.Model.Generation() > 0 || w.Plan.Has(plan.Stranger) || w.Plan.Has(plan.Rebootstrap)
+		return w.Model.Generation() > 0 || w.Plan.Has(plan.ForeignServer) || w.Plan.Has(plan.Rebootstrap)
 	case protocol.NotAllowed:
-		return w.Model.MayForbid(r.Holder, r.Began, r.Needs()...)
+		return w.Model.MayForbid(r.Identity, r.Began, r.Permissions()...)
 	case protocol.SessionEnded:
 		return w.Model.HasEndedSessions()
 	case protocol.QuotaExceeded:
@@ -86,7 +86,7 @@ func (wl *Workload) HasSmallQuota() bool {
 }
 
 func (wl *Workload) needsUpgrade(r *request) bool {
-	release, version := wl.world.Needs(r.Command)
+	release, version := wl.world.RequiredVersions(r.Command)
 	return max(release, version) > 1
 }
 
@@ -96,7 +96,7 @@ func (wl *Workload) isSupported(r *request) bool {
 		return true
 	}
 	release, version := wl.world.Model.Versions()
-	neededRelease, neededVersion := wl.world.Needs(r.Command)
+	neededRelease, neededVersion := wl.world.RequiredVersions(r.Command)
 	return release >= neededRelease && version >= neededVersion
 }
 

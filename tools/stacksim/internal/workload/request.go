@@ -28,7 +28,7 @@ type request struct {
 	model.Request
 	values [][]byte // These are the full values of the command's changes. The model keeps only labels.
 	lease  bool
-	drawn  bool // The request is a caller's random request, so GiveUp may cancel it.
+	drawn  bool // The request is a caller's random request, so CancelCalls may cancel it.
 
 	// at, unless it is nil, is the server to which the request is sent, without a session. The Go client's routes ignore it.
 	at *world.Machine
@@ -57,7 +57,7 @@ func newWrite(kind model.Kind, conditions ...model.Condition) *request {
 
 // with adds a change, which is a deletion if the value is nil.
 func (r *request) with(key string, value []byte, ttl time.Duration) *request {
-	change := model.Change{Key: key, Value: model.Label(value), Delete: value == nil, TTL: ttl}
+	change := model.Change{Key: key, Value: model.Fingerprint(value), Delete: value == nil, TTL: ttl}
 	r.Command.Then, r.values = append(r.Command.Then, change), append(r.values, value)
 	return r
 }
@@ -98,7 +98,7 @@ func (wl *Workload) drawPrefix() string {
 // drawCondition returns a condition on a random key's revision. The condition is usually true at the moment.
 func (wl *Workload) drawCondition() model.Condition {
 	key := wl.drawKey()
-	now := wl.world.Model.Now().Get(key).Revision
+	now := wl.world.Model.CurrentState().Get(key).Revision
 	return model.Condition{Key: key, Revision: seeded.OneOf(now, now, now, now, now, 0, now+1, max(now, 1)-1)}
 }
 
@@ -114,7 +114,7 @@ func (wl *Workload) draw(call plan.Call) *request {
 	case plan.Put:
 		return newWrite(model.Put).with(key, wl.drawValue(load.ValueBytes), 0)
 	case plan.Delete:
-		if load.Meddles && rand.N(8) == 0 {
+		if load.DeletesLockKeys && rand.N(8) == 0 {
 			key = lockKeys[0]
 		}
 		return newWrite(model.Delete).with(key, nil, 0)

@@ -51,7 +51,7 @@ func (a *application) noteServed() { a.wait = wait{servedAt: a.world.Now()} }
 // hasRoute reports whether one of the application's addresses leads to a server that can serve the application.
 func (a *application) hasRoute() bool {
 	w := a.world
-	isSound := func(m *world.Machine) bool { return m.IsSound(a.address) }
+	isSound := func(m *world.Machine) bool { return m.CanServe(a.address) }
 	switch {
 	case a.Entry == plan.Tunnel:
 		return isSound(w.TunnelEnd())
@@ -66,7 +66,7 @@ func (a *application) hasRoute() bool {
 // mayBeMisrouted reports whether a load balancer of connections may pick m although this application can't reach m. The balancer's
 // health check can't detect a fault that affects only one client.
 func (a *application) mayBeMisrouted(m *world.Machine) bool {
-	mayBeChosen := a.Entry == plan.Balancer || (a.Entry == plan.StickyBalancer && m == a.world.LastChoice(a.Entry))
+	mayBeChosen := a.Entry == plan.Balancer || (a.Entry == plan.StickyBalancer && m == a.world.LastBackend(a.Entry))
 	return mayBeChosen && slices.Contains(m.Unreachable, a.address)
 }
 
@@ -74,9 +74,9 @@ func (a *application) mayBeMisrouted(m *world.Machine) bool {
 func (a *application) exemption() result.Exemption {
 	switch {
 	case !a.hasRoute():
-		return result.WayBlocked
-	case a.world.ShieldsLeader():
-		return result.LeaderShielded
+		return result.NoReachableServer
+	case a.world.IsLeaderPortClosed():
+		return result.LeaderPortClosed
 	case a.Habit == plan.LargeValues && a.ByteTime > 0 && a.sessionsMax() <= tinySessionsMax:
 		// A tiny session table evicts the application's session before a large value has crossed the slow link.
 		return result.AtLimit
@@ -86,7 +86,7 @@ func (a *application) exemption() result.Exemption {
 
 // limit returns how long docs/program/failover.md lets the application wait.
 func (a *application) limit() time.Duration {
-	limit := max(a.world.Allowance, FailoverTime)
+	limit := max(a.world.FailoverAllowance, FailoverTime)
 	if a.Entry.IsBalancer() {
 		limit += min(limit, 2*FailoverTime)
 	}
@@ -107,7 +107,7 @@ func (a *application) checkWait() {
 		a.wait = wait{}
 		return
 	}
-	isBehind := a.watched != nil && !a.watched.Covers(w.Model.Now().Revision)
+	isBehind := a.watched != nil && !a.watched.Covers(w.Model.CurrentState().Revision)
 	if isBehind {
 		a.noteWaiting()
 	}
@@ -123,7 +123,7 @@ func (a *application) checkWait() {
 	}
 	// The time limit starts only after the client's backoff, if a transient fault or a blocked route has kept the application
 	// waiting.
-	timedFrom := max(a.since, w.ServesFrom(), world.AfterBackoff(a.since, max(a.exemptAt, w.PassingAt())))
+	timedFrom := max(a.since, w.FailoverStart(), world.AfterBackoff(a.since, max(a.exemptAt, w.LastTransientFault())))
 	if a.triedAt > timedFrom && !a.isTimed {
 		a.isTimed = true
 		w.Evaluate(result.Served)
@@ -131,14 +131,14 @@ func (a *application) checkWait() {
 	}
 	switch late := a.triedAt - timedFrom - a.limit(); {
 	case late > 0 && late < searchTime && a.isSearching():
-		a.exempt(result.SearchWaits)
+		a.exempt(result.WatchAwaitsSilentServer)
 	case late > 0 && late < resendsMax/2*largeBytes*a.ByteTime && a.mayResendValue():
 		a.exempt(result.ValueResent)
 	case late > 0 && a.since != 0:
 		w.Fail(result.Served, "%s %+v has waited since %v, and a quorum could serve it for more than %v: %v",
 			a.name, a.Application, a.since, a.limit(), a.err)
 	case a.triedAt-a.since > a.limit() && w.HasQuorum():
-		a.exempt(cmp.Or(exemption, result.FaultsGoOn))
+		a.exempt(cmp.Or(exemption, result.SuccessiveFaults))
 	}
 }
 
@@ -150,7 +150,7 @@ func (a *application) mayResendValue() bool {
 // isSearching reports whether the application's watch may be asking the members for its next change. That happens if no healthy
 // server has the change, or if a fault hit a new watch before its first change.
 func (a *application) isSearching() bool {
-	if a.Habit == plan.NewWatches && a.since <= a.world.ChangedAt()+checkInterval {
+	if a.Habit == plan.NewWatches && a.since <= a.world.LastFaultChange()+checkInterval {
 		return true
 	}
 	return a.watched != nil && a.Habit != plan.Mirrors && a.hosts[1].findChange(a.watched, a.world.Cluster) == nil
@@ -176,12 +176,12 @@ func (wl *Workload) AwaitApplications() {
 	}
 }
 
-// Failing returns the name of an application that can reach a server, but that an unavailable cluster has kept waiting for longer
-// than symptomTime. It returns "" if there is no such application.
-func (wl *Workload) Failing() string {
+// WaitingApplication returns the name of an application that can reach a server, but that an unavailable cluster has kept
+// waiting for longer than symptomTime. It returns "" if there is no such application.
+func (wl *Workload) WaitingApplication() string {
 	for _, a := range wl.applications {
-		isLong := a.since != 0 && a.triedAt-max(a.since, wl.world.ChangedAt()) > symptomTime
-		if isLong && a.hasRoute() && (!wl.world.HasQuorum() || wl.world.ShieldsLeader()) {
+		isLong := a.since != 0 && a.triedAt-max(a.since, wl.world.LastFaultChange()) > symptomTime
+		if isLong && a.hasRoute() && (!wl.world.HasQuorum() || wl.world.IsLeaderPortClosed()) {
 			return a.name
 		}
 	}

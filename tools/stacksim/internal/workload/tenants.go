@@ -32,13 +32,13 @@ import (
 // the model checks that the tenant gets only what it was permitted to get.
 type tenant struct {
 	*host
-	holder *model.Holder
+	holder *model.Identity
 }
 
 func (wl *Workload) startTenants(ctx context.Context) {
-	wl.tasks.Go(func() { wl.world.ChangeRules(ctx) })
+	wl.tasks.Go(func() { wl.world.ChangeAccessRules(ctx) })
 	for _, address := range Hosts {
-		holder := &model.Holder{Until: seeded.OneOf(time.Hour, time.Hour, time.Hour, 15*time.Second+rand.N(20*time.Second))}
+		holder := &model.Identity{Until: seeded.OneOf(time.Hour, time.Hour, time.Hour, 15*time.Second+rand.N(20*time.Second))}
 		for range 1 + rand.N(2) {
 			holder.Names = append(holder.Names, seeded.OneOf(world.TenantNames...))
 		}
@@ -84,7 +84,7 @@ func (t *tenant) drawAnyRequest() *request {
 }
 
 func (t *tenant) send(ctx context.Context, via route, r *request) {
-	r.Holder = t.holder
+	r.Identity = t.holder
 	t.count(t.perform(ctx, t.holder.Names[0], via, r, t.drawTimeout()))
 }
 
@@ -109,10 +109,10 @@ func (t *tenant) connect(ctx context.Context) (context.Context, *grpc.ClientConn
 
 // begin notes the start of a call, and returns a function that checks each response against the access rules. That function reports
 // whether the response was a success.
-func (t *tenant) begin(what string, needs ...model.Need) (check func(revision uint64, err error) bool) {
+func (t *tenant) begin(what string, needs ...model.Permission) (check func(revision uint64, err error) bool) {
 	began := t.world.Now()
 	return func(revision uint64, err error) bool {
-		defer seeded.Outside()()
+		defer seeded.LeaveTemporarily()()
 		if t.count(err); err == nil {
 			t.world.Model.CheckAllowed(what, t.holder, began, revision, needs...)
 		} else if reasonOf(err) == protocol.NotAllowed && !t.world.Model.MayForbid(t.holder, began, needs...) {
@@ -126,7 +126,7 @@ func (t *tenant) begin(what string, needs ...model.Need) (check func(revision ui
 func (t *tenant) borrowSession(ctx context.Context) {
 	to, check := t.anyDestination(), t.begin("a session")
 	id, err := httpTransport{t.host}.openSession(ctx, to)
-	for turn := 0; check(0, err) && turn < 3 && t.world.Model.KeepsDigests() && !t.hushed; turn++ {
+	for turn := 0; check(0, err) && turn < 3 && t.world.Model.KeepsDigests() && !t.paused; turn++ {
 		sender := t.tenants[turn%len(t.tenants)]
 		to.session = &api.Session{Id: id, Sequence: 1 + rand.Uint64N(2)}
 		sender.send(ctx, func(ctx context.Context, r *request) (model.Outcome, error) {
@@ -151,9 +151,9 @@ func (t *tenant) callOperatorMethod(ctx context.Context) {
 	}
 	ctx, connection := t.connect(ctx)
 	switch err := connection.Invoke(ctx, method, &emptypb.Empty{}, answer); {
-	case t.world.Plan.Has(plan.Stranger):
+	case t.world.Plan.Has(plan.ForeignServer):
 	case method == api.Cluster_Status_FullMethodName || method == api.FlightRecorder_Recent_FullMethodName:
-		if err != nil || own.GetCluster() != 0 || began > t.world.UnguardedUntil {
+		if err != nil || own.GetCluster() != 0 || began > t.world.NoAccessRulesUntil {
 			check(0, err)
 		}
 	case err == nil || reasonOf(err) != "" && reasonOf(err) != protocol.NotOperator:
@@ -171,7 +171,7 @@ func (t *tenant) pipeThroughFollower(ctx context.Context) {
 		if t.custom() {
 			q.Request = &api.Question_Query{Query: &api.QueryRequest{Question: t.encode(r)}}
 		}
-		sent.Questions, checks = append(sent.Questions, q), append(checks, t.begin("a pipelined read", r.Needs()...))
+		sent.Questions, checks = append(sent.Questions, q), append(checks, t.begin("a pipelined read", r.Permissions()...))
 	}
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewKeyValueClient(connection).Pipeline(ctx)
@@ -189,7 +189,7 @@ func (t *tenant) pipeThroughFollower(ctx context.Context) {
 
 // readOpenRange reads from a key to the end of the store.
 func (t *tenant) readOpenRange(ctx context.Context) {
-	check := t.begin("a range without an end", model.Need{})
+	check := t.begin("a range without an end", model.Permission{})
 	ctx, connection := t.connect(ctx)
 	page, err := api.NewKeyValueClient(connection).Range(ctx, &api.RangeRequest{From: t.drawKey(), KeysOnly: true})
 	check(page.GetRevision(), err)
@@ -197,7 +197,7 @@ func (t *tenant) readOpenRange(ctx context.Context) {
 
 func (t *tenant) watchOverGRPC(ctx context.Context) {
 	prefix := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...))
-	check := t.begin("a watch", model.Need{Key: prefix})
+	check := t.begin("a watch", model.Permission{Key: prefix})
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewKeyValueClient(connection).Watch(ctx, &api.WatchRequest{Prefix: prefix})
 	for again := err == nil; again; {
@@ -208,7 +208,7 @@ func (t *tenant) watchOverGRPC(ctx context.Context) {
 
 func (t *tenant) watchOverHTTP(ctx context.Context) {
 	prefix, path := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...)), seeded.OneOf("/v1/watch", "/v1/list")
-	check, query := t.begin(path, model.Need{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
+	check, query := t.begin(path, model.Permission{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
 	sent := httpTransport{t.host}.newRequest(t.anyDestination(), http.MethodGet, path, query, nil)
 	response, err := t.http.Do(sent.WithContext(ctx))
 	if err != nil {
@@ -230,13 +230,13 @@ const tenantLock = model.LockPrefix + "tenants"
 func (t *tenant) acquireLock(context.Context) {
 	t.busy++
 	defer func() { t.busy-- }()
-	check, wanted := t.begin("a lock", model.Need{Key: tenantLock, Writes: true}), &claim{key: tenantLock, ttl: 3 * time.Second}
+	check, wanted := t.begin("a lock", model.Permission{Key: tenantLock, Writes: true}), &claim{key: tenantLock, ttl: 3 * time.Second}
 	err := t.claimOverHTTP(wanted, wanted.ttl)
 	check(wanted.token, err)
 }
 
 func (t *tenant) queueForLock(ctx context.Context) {
-	check := t.begin("a place in a queue", model.Need{Key: tenantLock, Writes: true})
+	check := t.begin("a place in a queue", model.Permission{Key: tenantLock, Writes: true})
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewLocksClient(connection).Wait(ctx)
 	if err == nil && stream.Send(&api.WaitRequest{Key: tenantLock}) == nil {

@@ -64,16 +64,16 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 			w.tracked = h.world.Model.Watch(name, read.Range.Prefix, read.Page.Cluster, after)
 			w.tracked.IsExact = isExact
 			if rand.N(4) == 0 && h.world.Plan.KeepsCluster() { // Watch from now on. The model learns the start revision later.
-				w.tracked.Reached, w.tracked.Latest = h.world.Model.Now().Revision, math.MaxUint64
+				w.tracked.Reached, w.tracked.Latest = h.world.Model.CurrentState().Revision, math.MaxUint64
 			}
 			follow := seeded.OneOf[watchFunc](h.watchViaClient, httpTransport{h}.watch)
 			switch err := follow(ctx, read.Page.Cluster, w); {
 			case ctx.Err() != nil || err == nil:
-			case isForgotten(err) && w.began < h.world.StrangerUntil: // A foreign cluster reports every revision as forgotten.
-				h.world.Exempt(result.WatchForgotten)
+			case isForgotten(err) && w.began < h.world.ForeignServerUntil: // A foreign cluster reports every revision as forgotten.
+				h.world.Exempt(result.WatchHistoryLost)
 			case isForgotten(err):
 				h.world.Logf(name, "%v", err)
-				w.tracked.Forgotten(w.waiting && h.world.Quiet)
+				w.tracked.CheckHistoryLost(w.waiting && h.world.Quiet)
 			default:
 				h.world.Fail(result.WatchComplete, "%s has ended with an undocumented error: %v", name, err)
 			}
@@ -97,13 +97,13 @@ func (wl *Workload) checkEnd(w *watcher, err error) {
 func (wl *Workload) settleWatchers() {
 	for _, w := range wl.watchers {
 		if w.tracked != nil && wl.world.Now()-w.began > 2*time.Second {
-			w.tracked.Latest = min(w.tracked.Latest, wl.world.Model.Now().Revision)
+			w.tracked.Latest = min(w.tracked.Latest, wl.world.Model.CurrentState().Revision)
 		}
 	}
 }
 
 // takesBreak randomly reports that a watcher should stop for a while, and then resume after its last event.
-func (wl *Workload) takesBreak() bool { return !wl.hushed && rand.N(40) == 0 }
+func (wl *Workload) takesBreak() bool { return !wl.paused && rand.N(40) == 0 }
 
 // watchViaClient watches through the Go client, which is responsible for reconnecting after faults.
 func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) error {
@@ -125,7 +125,7 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 				}
 				return err
 			}
-			item := model.Item{Key: e.Key, Value: model.Label(e.Value), Revision: e.Revision}
+			item := model.Item{Key: e.Key, Value: model.Fingerprint(e.Value), Revision: e.Revision}
 			if h.deliver(w, model.Event{Item: item, Deleted: e.Deleted, More: e.More}); h.takesBreak() {
 				break
 			}
@@ -148,7 +148,7 @@ func (h *host) checkNoneRemembers(w *model.Watch, cluster uint64) {
 func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
 	wanted := &api.WatchRequest{Prefix: w.Prefix, Exact: w.IsExact, After: new(w.Reached), Cluster: cluster}
 	for _, m := range h.world.Members() {
-		if !m.IsSound(h.address) {
+		if !m.CanServe(h.address) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
@@ -202,7 +202,7 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *wat
 	}
 	defer response.Body.Close() //nolint:errcheck // it was only read
 	if w.waiting = response.StatusCode == http.StatusOK; w.waiting {
-		w.tracked.Latest = min(w.tracked.Latest, t.world.Model.Now().Revision)
+		w.tracked.Latest = min(w.tracked.Latest, t.world.Model.CurrentState().Revision)
 	}
 	for lines := json.NewDecoder(response.Body); !t.takesBreak(); silence.Reset(watchSilenceMax) {
 		var line httpAnswer
@@ -245,7 +245,7 @@ func (wl *Workload) checkMirror(name, prefix string, before *model.Watch, revisi
 		page.Add(key, items[key].Value, items[key].Revision, 0)
 	}
 	wl.world.Result.Events["states mirrored"]++
-	return wl.world.Model.Mirrored(name, prefix, before, page)
+	return wl.world.Model.CheckMirror(name, prefix, before, page)
 }
 
 // checkWatchers returns an error unless every watcher has received all changes up to the revision.
@@ -269,7 +269,7 @@ func (t grpcTransport) watch(ctx context.Context, to destination, w *watcher, un
 		}
 		for _, e := range response.GetEvents() {
 			got := e.GetItem()
-			item := model.Item{Key: got.GetKey(), Value: model.Label(got.GetValue()), Revision: got.GetRevision()}
+			item := model.Item{Key: got.GetKey(), Value: model.Fingerprint(got.GetValue()), Revision: got.GetRevision()}
 			t.deliver(w, model.Event{Item: item, Deleted: e.GetDeleted(), More: e.GetMore()})
 		}
 		w.tracked.Progress(response.GetRevision())

@@ -51,7 +51,7 @@ type Workload struct {
 	applications []*application
 	watchers     []*watcher
 	locks        locks
-	hushed       bool // While hushed is set, callers start no new requests.
+	paused       bool // While paused is set, callers start no new requests.
 	busy         int  // busy counts the calls and tasks that are in progress.
 	values       int
 	lastCluster  uint64 // lastCluster is the latest cluster ID that the clients were told.
@@ -91,7 +91,7 @@ func Start(w *world.World) *Workload {
 	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // A diagnosis would report the tenants' refused requests as incidents.
 		l.startTenants(ctx)
 	}
-	if load.Crowd > 0 {
+	if load.CrowdSize > 0 {
 		l.start(func() { l.sendCrowds(ctx) })
 	}
 	return l
@@ -105,9 +105,9 @@ func (h *host) newRoute(name plan.Route) route {
 		return (&directCaller{Workload: h.Workload, transport: httpTransport{h}}).send
 	case plan.InProcess:
 		return (&inProcessCaller{Workload: h.Workload}).send
-	case plan.Script:
+	case plan.OneShotClient:
 		return h.viaNewClient
-	case plan.Mistaken:
+	case plan.InvalidWriter:
 		return h.sendMistake
 	}
 	return h.viaClient
@@ -115,7 +115,7 @@ func (h *host) newRoute(name plan.Route) route {
 
 func (wl *Workload) start(task func()) {
 	wl.tasks.Go(func() {
-		if !wl.world.Plan.Timing.FaultsAtOnce {
+		if !wl.world.Plan.Timing.FaultsDuringCreation {
 			time.Sleep(creationTime)
 		}
 		wl.process.Enter()
@@ -131,9 +131,9 @@ func (wl *Workload) Burst() {
 	wl.burstUntil, wl.burst = time.Now().Add(burstTime), make(chan struct{})
 }
 
-// mayGiveUp registers a call so that [Workload.GiveUp] can cancel it. The returned function unregisters the call.
+// mayGiveUp registers a call so that [Workload.CancelCalls] can cancel it. The returned function unregisters the call.
 func (wl *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
-	if !wl.hushed {
+	if !wl.paused {
 		wl.cancellable = append(wl.cancellable, &cancel)
 	}
 	return func() {
@@ -141,8 +141,8 @@ func (wl *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
 	}
 }
 
-// GiveUp cancels either all or about half of the running calls that are allowed to fail.
-func (wl *Workload) GiveUp() {
+// CancelCalls cancels either all or about half of the running calls that are allowed to fail.
+func (wl *Workload) CancelCalls() {
 	oneIn := 1 + rand.N(2)
 	for _, cancel := range wl.cancellable {
 		if rand.N(oneIn) == 0 {
@@ -158,10 +158,10 @@ func (wl *Workload) think(ctx context.Context) bool {
 		select {
 		case <-ctx.Done():
 		case <-wl.burst:
-		case <-time.After(rand.N(wl.world.Plan.Load.Think)):
+		case <-time.After(rand.N(wl.world.Plan.Load.ThinkTime)):
 		}
 	}
-	return seeded.Sleep(ctx, rand.N(burstThink)) && (!wl.hushed || wl.think(ctx))
+	return seeded.Sleep(ctx, rand.N(burstThink)) && (!wl.paused || wl.think(ctx))
 }
 
 // call runs one caller, which sends random requests through a route until the context ends.
@@ -175,7 +175,7 @@ func (h *host) call(ctx context.Context, caller string, name plan.Route) {
 			_ = h.perform(ctx, caller, seeded.OneOf(h.hosts...).newRoute(name), read, h.drawTimeout())
 		}
 		// These callers pause longer, because they are expensive or rarely find a bug.
-		if name == plan.Script || name == plan.Mistaken {
+		if name == plan.OneShotClient || name == plan.InvalidWriter {
 			seeded.Sleep(ctx, rand.N(4*time.Second))
 		}
 	}
@@ -183,7 +183,7 @@ func (h *host) call(ctx context.Context, caller string, name plan.Route) {
 
 // sendCrowds sends many requests at once, now and then.
 func (wl *Workload) sendCrowds(ctx context.Context) {
-	size := wl.world.Plan.Load.Crowd
+	size := wl.world.Plan.Load.CrowdSize
 	for seeded.Sleep(ctx, rand.N(time.Duration(size)*250*time.Millisecond)) && wl.think(ctx) {
 		wl.world.Result.Events["crowds"]++
 		var all sync.WaitGroup
@@ -211,7 +211,7 @@ func (wl *Workload) perform(ctx context.Context, caller string, via route, r *re
 	if r.drawn {
 		defer wl.mayGiveUp(cancel)()
 	}
-	back := seeded.Outside()
+	back := seeded.LeaveTemporarily()
 	r.Caller = caller
 	wl.world.Model.Invoke(&r.Request)
 	back()
@@ -243,8 +243,8 @@ func (wl *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, t
 	return err
 }
 
-// WriteAfresh writes through a new client that knows all members, so that the outcome does not depend on any client's state.
-func (wl *Workload) WriteAfresh() error {
+// WriteWithNewClient writes through a new client that knows all members, so that the outcome does not depend on any client's state.
+func (wl *Workload) WriteWithNewClient() error {
 	var servers []string
 	for _, m := range wl.world.Members() {
 		servers = append(servers, m.Address())
@@ -275,7 +275,7 @@ func (wl *Workload) AwaitService() {
 	if len(wl.watchers) == 0 {
 		return
 	}
-	revision := wl.world.Model.Now().Revision
+	revision := wl.world.Model.CurrentState().Revision
 	wl.world.Await(result.WatchTimely, "the watchers", func() error { return wl.checkWatchers(revision) })
 }
 

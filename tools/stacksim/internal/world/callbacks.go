@@ -26,7 +26,7 @@ func (m *customMachine) enter(callback string) {
 		delete(host.SlowCalls, callback)
 		host.world.Logf(host.Name, "CALL of %s takes %v", callback, delay)
 		host.world.Result.Events["slow calls of a machine"]++
-		host.world.Disturb(delay)
+		host.world.AllowFailures(delay)
 		time.Sleep(delay)
 	}
 }

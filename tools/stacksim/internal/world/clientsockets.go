@@ -77,7 +77,7 @@ func endsWithAlert(data []byte) bool {
 // discards unused, after a parallel dial has won, costs the server no work.
 func (s *clientSocket) Write(data []byte) (int, error) {
 	if w, at := s.world, s.at; !s.isCounted && !s.isClosed {
-		reenter := seeded.Outside()
+		reenter := seeded.LeaveTemporarily()
 		s.isCounted = true
 		w.Logf(at.client, "CONNECTS to %s at %v", at.address, s.RemoteAddr())
 		if !at.handshakes.spend(w.Now(), handshakeBudget) {
@@ -90,7 +90,7 @@ func (s *clientSocket) Write(data []byte) (int, error) {
 
 // Close implements [net.Conn]. If the server or the network ended the connection, its replacement is not charged to the budget.
 func (s *clientSocket) Close() error {
-	reenter, wasOpen := seeded.Outside(), !s.isClosed
+	reenter, wasOpen := seeded.LeaveTemporarily(), !s.isClosed
 	s.isClosed = true
 	if wasOpen && s.isCounted && (s.isEndedByServer || memnet.IsEnded(s.Conn)) {
 		s.at.handshakes.grant()

@@ -31,7 +31,7 @@ func (p *Process) newConfig() *service.Config {
 	m, w := p.machine, p.machine.world
 	cluster := &w.Plan.Cluster
 	config := &service.Config{
-		Address: m.Address(), QuotaBytes: cluster.QuotaBytes, Events: cluster.Events,
+		Address: m.Address(), QuotaBytes: cluster.QuotaBytes, Events: cluster.WatchHistory,
 		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
 		Server: server.Config{
 			Directory: Directory, Address: m.PeerAddress(), Logger: p.logger(), JournalBytes: -1,
@@ -41,10 +41,10 @@ func (p *Process) newConfig() *service.Config {
 			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries, Bytes: cluster.LogBytes},
 		},
 	}
-	if m.ID == cluster.LongMemory {
+	if m.ID == cluster.LongHistoryServer {
 		config.Events *= 100
 	}
-	if m.IsToldPeers && !cluster.AutoJoin {
+	if m.GetsPeerAddresses && !cluster.AutoJoin {
 		config.Server.Peers = map[raft.ID]string{}
 		for _, peer := range w.Members() {
 			config.Server.Peers[raft.ID(peer.ID)] = peer.PeerAddress()
@@ -56,7 +56,7 @@ func (p *Process) newConfig() *service.Config {
 	if w.Plan.Diagnose {
 		config.Server.JournalBytes = 0
 	}
-	if cluster.AutoJoin && !m.stranger {
+	if cluster.AutoJoin && !m.isForeign {
 		config.Members, config.Server.Address, config.Restore = w.Addresses(), "", m.Restore
 	}
 	if cluster.Invites {
@@ -73,16 +73,16 @@ func (p *Process) newConfig() *service.Config {
 		config.Access, files = rulesPath, rulesFileSystem{files, m.settings}
 	}
 	if cluster.Machine != plan.Store {
-		p.Program = m.newProgram(cluster.Machine)
-		config.Machine, config.ResponseBytes = p.Program.Machine, cluster.ResponseBytes
+		p.StateMachine = m.newStateMachine(cluster.Machine)
+		config.Machine, config.ResponseBytes = p.StateMachine.Machine, cluster.ResponseBytes
 	}
-	if cluster.QueriesBeside {
+	if cluster.ConcurrentQueries {
 		config.Query = func(ctx context.Context, query []byte) []byte {
-			p.Program.custom.concurrentQueries++
-			defer func() { p.Program.custom.concurrentQueries-- }()
-			p.Program.custom.enter("Query")
+			p.StateMachine.custom.concurrentQueries++
+			defer func() { p.StateMachine.custom.concurrentQueries-- }()
+			p.StateMachine.custom.enter("Query")
 			panicIfAsked(string(query))
-			return p.Program.QueryBeside(ctx, query)
+			return p.StateMachine.QueryConcurrently(ctx, query)
 		}
 	}
 	if m.Misconfigure != nil {

@@ -43,8 +43,8 @@ const (
 	TooLongResponse = "L"
 )
 
-// CostlyKey is the prefix of keys that are slow to query. The rest of the key is the duration, as in "costs/200ms".
-const CostlyKey = "costs/"
+// SlowQueryKey is the prefix of keys that are slow to query. The rest of the key is the duration, as in "costs/200ms".
+const SlowQueryKey = "costs/"
 
 func padResponse(c *model.Command, response []byte) []byte {
 	for extra, prefix := range []string{LongestResponse, TooLongResponse} {
@@ -55,11 +55,11 @@ func padResponse(c *model.Command, response []byte) []byte {
 	return response
 }
 
-// work sleeps for a percentage of MachineDelay plus more. The run fails if the server makes another call during that time.
+// work sleeps for a percentage of StateMachineDelay plus more. The run fails if the server makes another call during that time.
 func (m *customMachine) work(percent int, more time.Duration) {
 	m.expectIdle()
 	m.called = true
-	time.Sleep(m.host.MachineDelay*time.Duration(percent)/100 + more)
+	time.Sleep(m.host.StateMachineDelay*time.Duration(percent)/100 + more)
 	m.called = false
 }
 
@@ -97,7 +97,7 @@ func (m *customMachine) Version() uint32 {
 // Needs implements [statemachine.Versioned].
 func (m *customMachine) Needs(command []byte) uint32 {
 	m.enter("Needs")
-	_, version := m.host.world.Needs(new(model.Decode(command)))
+	_, version := m.host.world.RequiredVersions(new(model.Decode(command)))
 	return max(1, version)
 }
 
@@ -105,20 +105,20 @@ func (m *customMachine) Needs(command []byte) uint32 {
 func (m *customMachine) Query(query []byte) []byte {
 	m.enter("Query")
 	panicIfAsked(string(query))
-	if m.work(1, m.costOf(query)); m.host.MachineDelay > 0 && rand.N(40) == 0 {
+	if m.work(1, m.costOf(query)); m.host.StateMachineDelay > 0 && rand.N(40) == 0 {
 		m.work(100, 0)
 	}
 	return m.store.Query(query)
 }
 
-// costOf returns how long a query for a [CostlyKey] takes, and counts the query. It returns 0 for all other queries.
+// costOf returns how long a query for a [SlowQueryKey] takes, and counts the query. It returns 0 for all other queries.
 func (m *customMachine) costOf(query []byte) time.Duration {
-	_, text, isCostly := bytes.Cut(query, []byte(CostlyKey))
+	_, text, isCostly := bytes.Cut(query, []byte(SlowQueryKey))
 	if isCostly {
-		m.host.world.CostlyQueries++
+		m.host.world.SlowQueries++
 	}
 	cost, _ := time.ParseDuration(string(text)) // Parsing fails for an ordinary query, which then costs nothing.
-	return min(cost, max(0, time.Until(m.host.world.CostlyUntil)))
+	return min(cost, max(0, time.Until(m.host.world.SlowQueriesUntil)))
 }
 
 // SnapshotBytes implements [statemachine.Machine].

@@ -24,8 +24,8 @@ var frontEnds = map[plan.Entry]string{
 	plan.StickyStreamBalancer: "sticky-streams" + domain + clientPort,
 }
 
-// Entrances returns the addresses with which a client is configured for the given kind of deployment.
-func (w *World) Entrances(entry plan.Entry) []string {
+// Endpoints returns the addresses with which a client is configured for the given kind of deployment.
+func (w *World) Endpoints(entry plan.Entry) []string {
 	if frontEnd, has := frontEnds[entry]; has {
 		return []string{frontEnd}
 	}
@@ -64,7 +64,7 @@ func (w *World) resolve(address string) string {
 	for entry, frontEnd := range frontEnds {
 		switch {
 		case address != frontEnd:
-		case entry.SeesStreams():
+		case entry.BalancesStreams():
 			return streamBalancerAddress(entry)
 		case entry == plan.Tunnel:
 			return w.TunnelEnd().Address()
@@ -86,8 +86,8 @@ func (w *World) TunnelEnd() *Machine {
 	return members[w.Plan.Seed%uint64(max(1, len(members)-1))]
 }
 
-// LastChoice returns the machine that a load balancer chose last, or nil if it has not chosen yet.
-func (w *World) LastChoice(entry plan.Entry) *Machine { return w.balancers[entry] }
+// LastBackend returns the machine that a load balancer chose last, or nil if it has not chosen yet.
+func (w *World) LastBackend(entry plan.Entry) *Machine { return w.balancers[entry] }
 
 // healthCheckTime is the time within which a load balancer notices a failed server, as docs/program/failover.md assumes.
 const healthCheckTime = 2 * time.Second

@@ -42,8 +42,8 @@ func (p *promises) areKeptBy(s *raft.Stored) bool {
 	return s.Snapshot.Index >= p.snapshot && s.Last >= p.committed && (inTerm || s.HardState.Term > p.term)
 }
 
-// HasTakenPart reports whether the server has voted or acknowledged an entry since its disk was wiped.
-func (m *Machine) HasTakenPart() bool { return m.promised.term != 0 }
+// HasVotedOrAcked reports whether the server has voted or acknowledged an entry since its disk was wiped.
+func (m *Machine) HasVotedOrAcked() bool { return m.promised.term != 0 }
 
 // Files returns a copy of the machine's disk. The copy is not subject to injected faults.
 func (m *Machine) Files() environment.FileSystem {
@@ -80,7 +80,7 @@ func (m *Machine) checkPromises() {
 	}
 	w.Evaluate(result.Durable)
 	s, entries, err := w.ReadLog(m.Files())
-	if err != nil || !p.areKeptBy(&s) || !w.Model.Holds(uint64(s.Snapshot.Index), entries, uint64(p.committed)) {
+	if err != nil || !p.areKeptBy(&s) || !w.Model.ContainsApplied(uint64(s.Snapshot.Index), entries, uint64(p.committed)) {
 		w.Fail(result.Durable, "%s has promised %+v, and a power cut has left %+v, snapshot %d and %d entries (%v)",
 			m.Name, p, s.HardState, s.Snapshot.Index, len(entries), err)
 	}

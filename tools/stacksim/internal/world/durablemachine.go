@@ -72,7 +72,7 @@ func (m *durableMachine) queryCommitted(ctx context.Context, query []byte) []byt
 	m.loadCommitted(store)
 	cost := m.costOf(query)
 	// During a fault, the query takes longer, so that a crash or a shutdown is likely to interrupt it.
-	if w := m.host.world; w.Troubles > 0 && !w.Quiet && !w.Plan.Has(plan.Degradation) {
+	if w := m.host.world; w.ActiveFaults > 0 && !w.Quiet && !w.Plan.Has(plan.PersistentSlowness) {
 		cost += rand.N(300 * time.Millisecond)
 	}
 	if !seeded.Sleep(ctx, cost) {

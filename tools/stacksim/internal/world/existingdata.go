@@ -26,7 +26,7 @@ const (
 // existingData returns the data that the application had on this machine before the cluster was created.
 func (m *Machine) existingData() *kv.Store {
 	row := "row"
-	if c := &m.world.Plan.Cluster; c.ExistingData == plan.UnequalCopies && (!c.OddCopy || m == m.world.Machines[0]) {
+	if c := &m.world.Plan.Cluster; c.ExistingData == plan.UnequalCopies && (!c.FirstCopyDiffers || m == m.world.Machines[0]) {
 		row = m.Name
 	}
 	return dataWith(row)
@@ -50,7 +50,7 @@ func dataWith(row string) *kv.Store {
 // CopyExistingData writes the existing data to the disk of each initial member or, with plan.OneCopy, of the first member only.
 // Members that join later or lose their disk start empty.
 func (w *World) CopyExistingData() {
-	w.Model.BeginWith(PageOf(w.Machines[0].existingData().View()))
+	w.Model.SetInitialState(PageOf(w.Machines[0].existingData().View()))
 	w.isCopyUndecided = w.Plan.Cluster.ExistingData == plan.UnequalCopies
 	w.copiedFor = w.Model.Generation()
 	for i, m := range w.Machines[:w.Plan.Cluster.Servers] {
@@ -81,11 +81,11 @@ func (p *Process) noteStateInUse() {
 		return
 	}
 	w.isCopyUndecided = false
-	held := copyIn(*p.Program.Keys(true))
+	held := copyIn(*p.StateMachine.Keys(true))
 	for _, m := range w.Machines {
 		keys := PageOf(m.existingData().View())
 		if copyIn(keys) == held {
-			w.Model.BeginWith(keys)
+			w.Model.SetInitialState(keys)
 		}
 	}
 }
@@ -122,16 +122,16 @@ func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 func (p *Process) ready(ctx context.Context) error {
 	err := p.Service.Ready(ctx)
 	w := p.machine.world
-	if err != nil || !p.alive() || p.Program.Machine == nil {
+	if err != nil || !p.alive() || p.StateMachine.Machine == nil {
 		return err
 	}
-	held := copyIn(*p.Program.Keys(true))
+	held := copyIn(*p.StateMachine.Keys(true))
 	if held == "" { // A server that joined empty has no copy yet, which is not an error.
 		return nil
 	}
 	p.noteStateInUse()
 	w.Evaluate(result.ReplicasEqual)
-	chosen := copyIn(w.Model.Now().Read(model.Range{}))
+	chosen := copyIn(w.Model.CurrentState().Read(model.Range{}))
 	if held != chosen {
 		w.Fail(result.ReplicasEqual, "%s is ready with the copy %q, while the cluster has %q", p.machine.Name, held, chosen)
 	}

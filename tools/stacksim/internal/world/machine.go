@@ -27,7 +27,7 @@ const (
 
 // A Machine is a simulated computer. It runs a server, unless the machine is a spare or a fault keeps the server down.
 type Machine struct {
-	Plight
+	MachineHardships
 
 	Name, Host string
 	Disk       *memfs.Disk
@@ -37,8 +37,8 @@ type Machine struct {
 	Self raft.Member
 	// Process is nil while the server is down.
 	Process *Process
-	// Held says that the server has not been upgraded, and so starts with an earlier feature level or state machine version.
-	Held bool
+	// RunsOldBinary says that the server has not been upgraded, and so starts with an earlier feature level or state machine version.
+	RunsOldBinary bool
 	// Misconfigure, unless it is nil, changes the settings with which the server starts.
 	Misconfigure func(*service.Config)
 	// Until RefusedUntil, all outgoing connections of the server are refused.
@@ -51,9 +51,9 @@ type Machine struct {
 	DiskDelay time.Duration
 	// SyncDelay is a fixed delay that is added to each sync.
 	SyncDelay time.Duration
-	// MachineDelay is how long a custom state machine takes to save or load its state, and to execute an occasional slow query.
-	// Commands and other queries take 1% of MachineDelay.
-	MachineDelay time.Duration
+	// StateMachineDelay is how long a custom state machine takes to save or load its state, and to execute an occasional slow query.
+	// Commands and other queries take 1% of StateMachineDelay.
+	StateMachineDelay time.Duration
 	// ApplyDelay is added to each command of a custom state machine.
 	ApplyDelay time.Duration
 	// SlowCalls maps a method of a custom state machine (see [Callbacks]) to a delay for the next call of that method.
@@ -61,15 +61,15 @@ type Machine struct {
 	// FailsToLoad makes a custom state machine reject every snapshot. HasState says that the server has applied an entry or loaded
 	// a snapshot since its disk was last wiped.
 	FailsToLoad, HasState bool
-	// Spoilt says that a fault has corrupted or removed a file on this disk.
-	Spoilt bool
-	// BadData says that a fault has made the server's data invalid, so the server may exit. Refusals collects the errors of those
-	// exits.
-	BadData  bool
-	Refusals []error
+	// HasDamagedFile says that a fault has corrupted or removed a file on this disk.
+	HasDamagedFile bool
+	// BadData says that a fault has made the server's data invalid, so the server may exit. ExitErrors collects the errors of
+	// those exits.
+	BadData    bool
+	ExitErrors []error
 
 	world     *World
-	stranger  bool
+	isForeign bool
 	otherHost string // otherHost is the IP address that the machine gets when it moves.
 
 	tls              *tls.Config
@@ -89,17 +89,17 @@ func (w *World) newMachine(name, host, otherHost string) *Machine {
 	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, otherHost: otherHost}
 	m.tls = w.TLS(OperatorName, host, otherHost, "*"+domain)
 	m.Disk.SetDelay(m.delayOf)
-	if most := w.Plan.Cluster.WrongClocks; most > 0 {
+	if most := w.Plan.Cluster.ClockErrorMax; most > 0 {
 		m.ClockError = rand.N(2*most) - most
 	}
 	return m
 }
 
-// Stranger returns a new machine with the same addresses as m. Its server is not part of the cluster, and the model ignores it.
-func (m *Machine) Stranger() *Machine {
-	stranger := m.world.newMachine("stranger", m.Host, m.otherHost)
-	stranger.stranger = true
-	return stranger
+// NewForeignMachine returns a new machine with the same addresses as m. Its server is not part of the cluster, and the model ignores it.
+func (m *Machine) NewForeignMachine() *Machine {
+	foreign := m.world.newMachine("stranger", m.Host, m.otherHost)
+	foreign.isForeign = true
+	return foreign
 }
 
 // Address returns the server's address for clients.
@@ -145,14 +145,14 @@ func (m *Machine) AwaitSnapshot(limit time.Duration) {
 	}
 }
 
-// Employ gives a spare machine a member ID, and starts its server.
-func (m *Machine) Employ(id uint32) {
+// StartAsMember gives a spare machine a member ID, and starts its server.
+func (m *Machine) StartAsMember(id uint32) {
 	m.ID = id
 	m.start()
 }
 
-// Retire kills the server, wipes the disk, and turns the machine into a spare.
-func (m *Machine) Retire() {
+// Decommission kills the server, wipes the disk, and turns the machine into a spare.
+func (m *Machine) Decommission() {
 	m.ID = 0
 	m.Wipe()
 }
@@ -162,11 +162,11 @@ func (m *Machine) Wipe() {
 	defer m.Kill()()
 	m.world.Logf(m.Name, "DISK WIPED")
 	m.Disk.Wipe()
-	m.Spoilt = false
+	m.HasDamagedFile = false
 	m.HasState = false
 	m.isVoter = false
 	m.world.wipes++
-	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.wipes, promises{}
+	m.BadData, m.ExitErrors, m.RunsOldBinary, m.disk, m.promised = false, nil, false, m.world.wipes, promises{}
 }
 
 // Unmount restarts the server with an empty disk, as if its volume were not mounted. The returned function restores the volume.
@@ -182,8 +182,8 @@ func (m *Machine) Unmount() (mount func()) {
 	}
 }
 
-// TakeDisk replaces the machine's disk with a copy of another machine's disk.
-func (m *Machine) TakeDisk(from *Machine) {
+// CopyDiskFrom replaces the machine's disk with a copy of another machine's disk.
+func (m *Machine) CopyDiskFrom(from *Machine) {
 	m.Disk.RollBack(from.Disk.Copy())
 	m.disk, m.promised = from.disk, from.promised
 }
@@ -240,8 +240,8 @@ func (m *Machine) Stop() (release func()) {
 	return release
 }
 
-// StopInHaste works like Stop, but gives Service.Close a deadline of at most 20 ms.
-func (m *Machine) StopInHaste() (release func()) {
+// StopWithShortDeadline works like Stop, but gives Service.Close a deadline of at most 20 ms.
+func (m *Machine) StopWithShortDeadline() (release func()) {
 	if m.Process != nil {
 		m.Process.closeWithin = rand.N(seeded.OneOf(time.Microsecond, 20*time.Millisecond))
 	}

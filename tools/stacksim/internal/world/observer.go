@@ -61,7 +61,7 @@ type sessionTable interface{ AppendTable(to []byte) []byte }
 func (o *observer) position(r *probe.Replica) *model.Replica {
 	return &model.Replica{
 		Name: o.process.machine.Name, Cluster: r.Cluster, Index: uint64(r.Applied),
-		Release: r.Release, Version: r.MachineVersion, Began: o.began,
+		FeatureLevel: r.Release, Version: r.MachineVersion, Began: o.began,
 	}
 }
 
@@ -72,14 +72,14 @@ func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	table, _ := hosted.Sessions.(sessionTable)
 	o.applied = r.Applied
 	p.machine.HasState = p.machine.HasState || r.Applied > 0
-	if p.Program.Machine == nil {
+	if p.StateMachine.Machine == nil {
 		replica.Keys = keysOf(hosted.Program.Machine, loaded)
 		o.checkView(hosted.Program.Machine, replica.Keys)
 	} else if !r.Ahead {
-		replica.Keys = p.Program.Keys(loaded)
+		replica.Keys = p.StateMachine.Keys(loaded)
 	}
 	sum := crc32.ChecksumIEEE
-	replica.Hidden = model.Hidden{
+	replica.Internal = model.InternalState{
 		Metadata: sum(r.Metadata), Sessions: sum(table.AppendTable(nil)), Digests: sum(hosted.Sessions.AppendSessions(nil)),
 	}
 	return replica
@@ -113,20 +113,20 @@ func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 	m, w := o.process.machine, o.process.machine.world
 	members, configured := n.Configuration()
 	if configured <= n.Commit() && n.Commit() > 0 {
-		w.Model.Configured(configured, members)
+		w.Model.RecordConfiguration(configured, members)
 	}
 	m.noteMembers(n)
 	leads := n.Role() == raft.Leader
 	isElected := leads && (!o.leads || o.term != n.Term())
 	if isElected {
-		w.Model.Leads(n.Self(), n.Term())
+		w.Model.RecordLeader(n.Self(), n.Term())
 		w.Result.Events[ElectionsWon]++
 	}
 
 	o.reach(plan.Started, !o.started)
 	o.reach(plan.Elected, isElected)
-	o.reach(plan.Deposed, o.leads && !leads)
-	o.reach(plan.Voted, o.started && o.term != n.Term())
+	o.reach(plan.SteppedDown, o.leads && !leads)
+	o.reach(plan.NewTerm, o.started && o.term != n.Term())
 	o.reach(plan.Reconfigured, o.started && configured > max(o.configured, n.Commit()))
 	o.reach(plan.Compacted, snapshot > m.promised.snapshot)
 
@@ -138,7 +138,7 @@ func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 
 func (o *observer) reach(milestone plan.Milestone, isReached bool) {
 	if m := o.process.machine; isReached {
-		m.world.Reached(m, milestone)
+		m.world.AtMilestone(m, milestone)
 	}
 }
 
@@ -163,7 +163,7 @@ func (o *observer) checkView(inner any, keys *model.Page) {
 // Sends implements [probe.Observer].
 func (o *observer) Sends(message *raft.Message) {
 	m := o.process.machine
-	m.world.Model.Acts(m.Name, message.From, m.disk)
+	m.world.Model.CheckSenderDisk(m.Name, message.From, m.disk)
 	m.promised.note(message)
 }
 
@@ -178,14 +178,14 @@ func (o *observer) Invariant(holds bool, statement string) {
 // NewestRelease implements [probe.Observer].
 func (o *observer) NewestRelease() uint32 {
 	if o.held {
-		return o.process.machine.world.Plan.Cluster.HeldRelease
+		return o.process.machine.world.Plan.Cluster.OldFeatureLevel
 	}
 	return 0
 }
 
-// MeasureService samples the cluster until the context ends. It reports to the model each interval in which there was no fault and
+// MonitorAvailability samples the cluster until the context ends. It reports to the model each interval in which there was no fault and
 // the leader kept applying its log, because keys have to expire on time only during such intervals.
-func (w *World) MeasureService(ctx context.Context) {
+func (w *World) MonitorAvailability(ctx context.Context) {
 	const interval = 100 * time.Millisecond
 	var before observer
 	for seeded.Sleep(ctx, interval) {
@@ -195,13 +195,13 @@ func (w *World) MeasureService(ctx context.Context) {
 				now = p.observer
 			}
 		}
-		now.leads = now.leads && w.Troubles == 0 && time.Since(w.disturbedUntil) > interval
+		now.leads = now.leads && w.ActiveFaults == 0 && time.Since(w.failuresAllowedUntil) > interval
 		hasServed := now.leads && before.leads && now.term == before.term && now.applied >= before.last
 		if w.noteCalm(hasServed); hasServed {
-			w.Model.Serve(interval)
+			w.Model.AddHealthyTime(interval)
 		}
 		before = now
-		w.noteProspect()
+		w.updateFaultTimes()
 	}
 }
 

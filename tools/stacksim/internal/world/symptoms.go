@@ -26,15 +26,15 @@ func (m *Machine) listedProblems() []problems.Problem {
 	return hosting.ServerOf(m.Process.Service.Server()).Problems().Present()
 }
 
-// Lists reports whether the machine's server reports a kind of problem.
-func (m *Machine) Lists(kind *problems.Kind) bool {
+// ReportsProblem reports whether the machine's server reports a kind of problem.
+func (m *Machine) ReportsProblem(kind *problems.Kind) bool {
 	return slices.ContainsFunc(m.listedProblems(), func(p problems.Problem) bool { return p.Kind == kind })
 }
 
 // expectNoSymptoms is called while there is no fault. No server may start to report a symptom then, and earlier symptoms must clear
 // within a minute. The check is not counted as an evaluation, because it nearly always sees servers that have never failed.
 func (w *World) expectNoSymptoms() {
-	calmFor := min(w.Now()-w.unsettledUntil, time.Since(w.disturbedUntil))
+	calmFor := min(w.Now()-w.delaysAllowedUntil, time.Since(w.failuresAllowedUntil))
 	for _, m := range w.Members() {
 		for _, p := range m.listedProblems() {
 			isUnexplained := time.Since(p.Since) < calmFor-settlingTime || calmFor > time.Minute+settlingTime

@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/typed"
 )
 
-// A typedState is the state of a state machine of package typed. It stores the [model.Label] of each value.
+// A typedState is the state of a state machine of package typed. It stores the [model.Fingerprint] of each value.
 type typedState struct {
 	Revision uint64
 	Items    map[string]*model.Item
@@ -81,7 +81,7 @@ func (*secondVersion) Needs(c TypedCommand) uint32 {
 	return 1
 }
 
-func newTypedProgram(versioned, held bool) (p Program) {
+func newTypedStateMachine(versioned, held bool) (p StateMachine) {
 	state := &typedState{Items: map[string]*model.Item{}}
 	switch {
 	case held:

@@ -35,7 +35,7 @@ import (
 
 // A World holds the whole state of one run: the machines, the network, the model and the result.
 type World struct {
-	Prospect
+	ClusterHardships
 
 	databases []databaseImage
 
@@ -47,40 +47,40 @@ type World struct {
 	Machines []*Machine
 	// Cluster is the ID of the current cluster, or 0 while that cluster is still being created.
 	Cluster uint64
-	// Reached is called when a server reaches a milestone, such as winning an election. It must not block.
-	Reached func(*Machine, plan.Milestone)
+	// AtMilestone is called when a server reaches a milestone, such as winning an election. It must not block.
+	AtMilestone func(*Machine, plan.Milestone)
 	// AtSite is called at the sites where a stall or a fault may begin. The machine is nil in a client's or an operator's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
 	// StallEnd is the time by which every goroutine that is stalled at a site will have resumed.
 	StallEnd time.Time
-	// Troubles counts the faults that are currently active.
-	Troubles int
-	// UnguardedUntil is the last time at which a new server ran without access rules, and so showed its status to any client.
-	UnguardedUntil time.Duration
+	// ActiveFaults counts the faults that have begun and not yet ended.
+	ActiveFaults int
+	// NoAccessRulesUntil is the last time at which a new server ran without access rules, and so showed its status to any client.
+	NoAccessRulesUntil time.Duration
 	// Quiet is set while requests must be served promptly, and disables random delays. Stalled is the total time of stalls at sites.
 	Quiet   bool
 	Stalled time.Duration
-	// StrangerUntil is the last time at which a server of another cluster ran at a member's address.
-	StrangerUntil time.Duration
-	// CostlyUntil is the time after which custom state machines no longer spend time on slow queries (see [CostlyKey]).
-	CostlyUntil time.Time
-	// CostlyQueries counts the slow queries that custom state machines have started to execute.
-	CostlyQueries int
+	// ForeignServerUntil is the last time at which a server of another cluster ran at a member's address.
+	ForeignServerUntil time.Duration
+	// SlowQueriesUntil is the time after which custom state machines no longer spend time on slow queries (see [SlowQueryKey]).
+	SlowQueriesUntil time.Time
+	// SlowQueries counts the slow queries that custom state machines have started to execute.
+	SlowQueries int
 	// LookupTime is the duration of a DNS lookup, for servers and clients alike.
 	LookupTime time.Duration
 
-	begun           time.Time
-	disturbedUntil  time.Time
-	unsettledUntil  time.Duration           // Until this time, requests had a reason to fail or to be slow.
-	balancers       map[plan.Entry]*Machine // balancers has the machine that each load balancer chose last.
-	log             io.Writer
-	end             func(*result.Result)
-	authority       *certificate.Authority // authority is the CA, or nil if the plan uses no certificates.
-	mustClose       []*memnet.Process
-	wipes           int  // wipes counts the disk wipes, and so gives each wiped disk a new number.
-	isCopyUndecided bool // It is not yet known which member's existing data becomes the initial state.
-	copiedFor       int  // copiedFor is the generation of the last cluster that was given existing data.
-	ending          bool // ending is set once the final shutdown has begun.
+	begun                time.Time
+	failuresAllowedUntil time.Time
+	delaysAllowedUntil   time.Duration           // Until this time, requests had a reason to fail or to be slow.
+	balancers            map[plan.Entry]*Machine // balancers has the machine that each load balancer chose last.
+	log                  io.Writer
+	end                  func(*result.Result)
+	authority            *certificate.Authority // authority is the CA, or nil if the plan uses no certificates.
+	mustClose            []*memnet.Process
+	wipes                int  // wipes counts the disk wipes, and so gives each wiped disk a new number.
+	isCopyUndecided      bool // It is not yet known which member's existing data becomes the initial state.
+	copiedFor            int  // copiedFor is the generation of the last cluster that was given existing data.
+	ending               bool // ending is set once the final shutdown has begun.
 }
 
 // New returns a world in which no server runs yet. When the run ends, end is called with the result, and must not return.
@@ -102,7 +102,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	for id := range raft.ID(p.Cluster.Servers + 1) {
 		name := fmt.Sprint("machine-", uint32(id+1))
 		w.Machines = append(w.Machines, w.newMachine(name, memhosts.Host(id+1), memhosts.Host(id+101)))
-		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
+		w.Machines[id].RunsOldBinary = p.Cluster.OldBinaries>>id&1 == 1
 	}
 	if p.Cluster.ExistingData != plan.NoCopies {
 		w.CopyExistingData()
@@ -188,22 +188,22 @@ func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(
 func (w *World) End() {
 	seeded.Leave()
 	r := &w.Result
-	r.Simulated, r.Guards = cmp.Or(r.Simulated, w.Now()), seeded.Guards()
+	r.Simulated, r.Coverage = cmp.Or(r.Simulated, w.Now()), seeded.Coverage()
 	w.end(r)
 }
 
 // RecoveryTime is the time within which every liveness requirement must be met after the last fault.
 const RecoveryTime = 45 * time.Second
 
-// Disturb records that a fault will last for the given duration, during which no request has to succeed.
-func (w *World) Disturb(duration time.Duration) {
-	if until := time.Now().Add(duration); until.After(w.disturbedUntil) {
-		w.disturbedUntil = until
+// AllowFailures records that a fault will last for the given duration, during which no request has to succeed.
+func (w *World) AllowFailures(duration time.Duration) {
+	if until := time.Now().Add(duration); until.After(w.failuresAllowedUntil) {
+		w.failuresAllowedUntil = until
 	}
 }
 
 // Await repeats an attempt until it succeeds. The run fails if the attempt keeps failing for RecoveryTime, counted from the latest
-// of the first attempt, the end of the last [World.Disturb], and the last [World.Excuse].
+// of the first attempt, the end of the last [World.AllowFailures], and the last [World.RestartAwaitTimeout].
 func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 	w.Evaluate(rule)
 	for begun := time.Now(); ; time.Sleep(min(50*time.Millisecond+time.Since(begun)/8, time.Second)) {
@@ -211,7 +211,7 @@ func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 		if err == nil {
 			return
 		}
-		if min(time.Since(begun), time.Since(w.disturbedUntil), w.Now()-w.excusedAt) > RecoveryTime {
+		if min(time.Since(begun), time.Since(w.failuresAllowedUntil), w.Now()-w.timeoutRestartedAt) > RecoveryTime {
 			w.Fail(rule, "waited in vain for %s, since %v: %v", what, begun.Sub(w.begun), err)
 		}
 	}

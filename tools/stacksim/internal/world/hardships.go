@@ -11,34 +11,34 @@ import (
 // This file determines when the manual promises that clients are served. The answer depends on the injected faults, and not on how
 // the servers behave, because a cluster that stalls through a bug would otherwise be excused for stalling.
 
-// A Plight records the hardships (persistent faults) of one machine. The fields are counters, because hardships may overlap.
-type Plight struct {
+// MachineHardships records the persistent faults of one machine. The fields are counters, because hardships may overlap.
+type MachineHardships struct {
 	// Outages counts the hardships that keep the server from counting towards a quorum.
 	Outages int
-	// Partings counts the network partitions between this server and one other server.
-	Partings int
+	// Partitions counts the network partitions between this server and one other server.
+	Partitions int
 	// While ClosedClientPort or ClosedPeerPort is positive, new connections to that port are refused.
 	ClosedClientPort, ClosedPeerPort int
 	// While FailingSnapshots is positive, a custom state machine fails to save its state.
 	FailingSnapshots int
 	// Unreachable lists the hosts of the clients that can't reach this machine.
 	Unreachable []string
-	// IsToldPeers says that the server is started with the current addresses of all members.
-	IsToldPeers bool
+	// GetsPeerAddresses says that the server is started with the current addresses of all members.
+	GetsPeerAddresses bool
 
 	isVoter   bool          // The server knows that it is a voter in a configuration with all intended members.
 	checkedAt time.Duration // checkedAt is the last time at which the server would have passed a load balancer's health check.
 }
 
-// A Prospect records the hardships (persistent faults) of the whole cluster, from which the deadlines for serving clients follow.
-type Prospect struct {
-	// IsEnduring says that one of the faults in World.Troubles consists of hardships, during which the cluster must keep serving.
-	IsEnduring bool
-	// Allowance is the sum of the failover times that the manual allows for the hardships that have not been repaired.
-	Allowance time.Duration
+// ClusterHardships records the persistent faults of the whole cluster, from which the deadlines for serving clients follow.
+type ClusterHardships struct {
+	// HasHardships says that one of the faults in World.ActiveFaults consists of hardships, during which the cluster must keep serving.
+	HasHardships bool
+	// FailoverAllowance is the sum of the failover times that the manual allows for the hardships that have not been repaired.
+	FailoverAllowance time.Duration
 
-	hardshipChangedAt time.Duration
-	excusedAt         time.Duration // excusedAt is the time of the last call of [World.Excuse].
+	hardshipChangedAt  time.Duration
+	timeoutRestartedAt time.Duration // This is the time of the last call of [World.RestartAwaitTimeout].
 	// outageFrom and outageUntil delimit the latest period in which the cluster had no quorum.
 	outageFrom, outageUntil time.Duration
 	transientFaultAt        time.Duration // transientFaultAt is the last time at which a transient fault was active.
@@ -55,9 +55,9 @@ func (m *Machine) countsForQuorum() bool {
 	return m.Outages == 0 && m.isVoter && m.Process != nil
 }
 
-// IsSound reports whether this machine can serve a client on the given host, provided that the cluster has a quorum.
-func (m *Machine) IsSound(client string) bool {
-	return m.countsForQuorum() && m.Partings == 0 && m.ClosedClientPort == 0 && !slices.Contains(m.Unreachable, client)
+// CanServe reports whether this machine can serve a client on the given host, provided that the cluster has a quorum.
+func (m *Machine) CanServe(client string) bool {
+	return m.countsForQuorum() && m.Partitions == 0 && m.ClosedClientPort == 0 && !slices.Contains(m.Unreachable, client)
 }
 
 // HasQuorum reports whether a majority of the members are running voters that no hardship has put out of service.
@@ -66,31 +66,32 @@ func (w *World) HasQuorum() bool {
 	return 2*len(slices.DeleteFunc(slices.Clone(members), (*Machine).countsForQuorum)) < len(members)
 }
 
-// ShieldsLeader reports whether the leader's client port is closed, so that it keeps leading but can receive no new connections
+// IsLeaderPortClosed reports whether the leader's client port is closed, so that it keeps leading but can receive no new connections
 // from clients, or from servers that forward requests.
-func (w *World) ShieldsLeader() bool {
+func (w *World) IsLeaderPortClosed() bool {
 	return slices.ContainsFunc(w.Members(), func(m *Machine) bool {
 		return m.ClosedClientPort > 0 && m.Process != nil && m.Process.observer.leads
 	})
 }
 
-// Setback records that a hardship has just begun or ended, and adds cost, which is negative for a repair, to Allowance.
-func (w *World) Setback(cost time.Duration) {
+// NoteHardshipChange records that a hardship has just begun or ended, and adds cost to FailoverAllowance. The cost of a
+// repair is negative.
+func (w *World) NoteHardshipChange(cost time.Duration) {
 	w.hardshipChangedAt = w.Now()
-	w.Excuse()
-	w.Allowance += cost
+	w.RestartAwaitTimeout()
+	w.FailoverAllowance += cost
 }
 
-// Excuse restarts the timeout of [World.Await], because hardships are still in effect.
-func (w *World) Excuse() { w.excusedAt = w.Now() }
+// RestartAwaitTimeout restarts the timeout of [World.Await], because hardships are still in effect.
+func (w *World) RestartAwaitTimeout() { w.timeoutRestartedAt = w.Now() }
 
-// noteProspect updates the times of the last transient fault, loss of quorum and health checks. It is called several times a second.
-func (w *World) noteProspect() {
-	now, transientFaults := w.Now(), w.Troubles
-	if w.IsEnduring {
+// updateFaultTimes updates the times of the last transient fault, loss of quorum and health checks. It is called several times a second.
+func (w *World) updateFaultTimes() {
+	now, transientFaults := w.Now(), w.ActiveFaults
+	if w.HasHardships {
 		transientFaults--
 	}
-	w.transientFaultAt = max(w.transientFaultAt, min(now, w.disturbedUntil.Sub(w.begun)))
+	w.transientFaultAt = max(w.transientFaultAt, min(now, w.failuresAllowedUntil.Sub(w.begun)))
 	if transientFaults > 0 {
 		w.transientFaultAt = now
 	}
@@ -107,9 +108,9 @@ func (w *World) noteProspect() {
 	}
 }
 
-// ChangedAt returns the last time at which a transient fault was active, or a hardship began or ended.
-func (w *World) ChangedAt() time.Duration {
-	w.noteProspect()
+// LastFaultChange returns the last time at which a transient fault was active, or a hardship began or ended.
+func (w *World) LastFaultChange() time.Duration {
+	w.updateFaultTimes()
 	return max(w.transientFaultAt, w.hardshipChangedAt)
 }
 
@@ -119,14 +120,14 @@ func AfterBackoff(outageFrom, outageUntil time.Duration) time.Duration {
 	return outageUntil + min(max(0, outageUntil-outageFrom), backoffMax)
 }
 
-// ServesFrom returns the time from which the manual's failover times are measured. This time lies in the future while clients may
+// FailoverStart returns the time from which the manual's failover times are measured. This time lies in the future while clients may
 // still be backing off after a loss of quorum.
-func (w *World) ServesFrom() time.Duration {
-	return max(w.ChangedAt(), AfterBackoff(w.outageFrom, w.outageUntil))
+func (w *World) FailoverStart() time.Duration {
+	return max(w.LastFaultChange(), AfterBackoff(w.outageFrom, w.outageUntil))
 }
 
-// PassingAt returns the last time at which a transient fault, that is, any fault other than a hardship, was active.
-func (w *World) PassingAt() time.Duration { return w.transientFaultAt }
+// LastTransientFault returns the last time at which a transient fault, that is, any fault other than a hardship, was active.
+func (w *World) LastTransientFault() time.Duration { return w.transientFaultAt }
 
 // HasSlowDisks reports whether a hardship delays the syncs of a member.
 func (w *World) HasSlowDisks() bool {

@@ -8,9 +8,9 @@ import (
 // settlingTime is how long requests may go on failing after a fault.
 const settlingTime = 3 * time.Second
 
-// Unsettle records that clients may be delayed for the given duration, by a cause that World.Troubles does not count.
-func (w *World) Unsettle(duration time.Duration) {
-	w.unsettledUntil = max(w.unsettledUntil, w.Now()+duration)
+// AllowDelays records that clients may be delayed for the given duration, by a cause that World.ActiveFaults does not count.
+func (w *World) AllowDelays(duration time.Duration) {
+	w.delaysAllowedUntil = max(w.delaysAllowedUntil, w.Now()+duration)
 }
 
 // noteCalm is called periodically, with whether the leader has served without a fault since the last call. Once the cluster has
@@ -19,8 +19,8 @@ func (w *World) noteCalm(hasServed bool) {
 	isAway := func(m *Machine) bool {
 		return m.Process == nil || m.Process.isStopping || !m.Process.observer.hasLeader
 	}
-	if !hasServed || slices.ContainsFunc(w.Members(), isAway) || time.Now().Before(w.CostlyUntil) {
-		w.Unsettle(0)
+	if !hasServed || slices.ContainsFunc(w.Members(), isAway) || time.Now().Before(w.SlowQueriesUntil) {
+		w.AllowDelays(0)
 	} else if w.isCalm() {
 		w.expectNoSymptoms()
 	}
@@ -28,5 +28,5 @@ func (w *World) noteCalm(hasServed bool) {
 
 // isCalm reports whether there has been no fault or other disturbance for settlingTime.
 func (w *World) isCalm() bool {
-	return w.Troubles == 0 && w.Now()-w.unsettledUntil > settlingTime && time.Since(w.disturbedUntil) > settlingTime
+	return w.ActiveFaults == 0 && w.Now()-w.delaysAllowedUntil > settlingTime && time.Since(w.failuresAllowedUntil) > settlingTime
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// misstep requests invalid membership changes, which must be refused or have no effect. The cluster must not lose a member.
-func (f *fault) misstep() {
+// makeMistake requests invalid membership changes, which must be refused or have no effect. The cluster must not lose a member.
+func (f *fault) makeMistake() {
 	f.awaitSecondOperators()
 	taken, spare := f.servers[0], f.Spare()
-	spare.Employ(taken.ID) // A second server starts with the ID of a healthy member.
-	defer spare.Retire()
+	spare.StartAsMember(taken.ID) // A second server starts with the ID of a healthy member.
+	defer spare.Decommission()
 	spare.ID, f.commandFaults = 0, commandFaultsMax
 	named, unknown := operator.Server{ID: taken.ID, Address: spare.Address()}, uint32(len(f.Machines)+f.Number)
 	if f.oneIn(2) {
@@ -46,11 +46,11 @@ func (f *fault) askStaleLeader() {
 	f.awaitSecondOperators()
 	stale, added := f.servers[0], f.Spare()
 	var suspended sync.WaitGroup
-	f.Lasts = 8 * time.Second
+	f.Duration = 8 * time.Second
 	suspended.Go(f.suspend)
 	repair := f.isolate(stale)
 	f.busy <- struct{}{} // Block recovery rehearsals, which would fail on the new member's empty directory.
-	added.Employ(uint32(len(f.Machines) + f.Number))
+	added.StartAsMember(uint32(len(f.Machines) + f.Number))
 	others := f.target(without(f.Members(), stale), f.Cluster)
 	f.Await(result.Recovers, "the addition of "+added.Name, func() error {
 		return f.commandAt(others, "add", func(ctx context.Context, s *operator.Session) error {
@@ -68,7 +68,7 @@ func (f *fault) askStaleLeader() {
 		} {
 			both.Go(func() {
 				if remove() == nil {
-					reported(added.Self, model.Outsider)
+					reported(added.Self, model.NonMember)
 				}
 			})
 		}
@@ -76,5 +76,5 @@ func (f *fault) askStaleLeader() {
 	})
 	repair()
 	f.remove(added)
-	added.Retire()
+	added.Decommission()
 }

@@ -55,7 +55,7 @@ func (f *fault) degrade() {
 	if f.oneIn(2) {
 		f.snapshot()
 	}
-	f.Disturb(3 * s.writeTime())
+	f.AllowFailures(3 * s.writeTime())
 	if f.oneIn(2) {
 		dead.Wipe()
 		restart()
@@ -70,7 +70,7 @@ func (f *fault) slowDown(s slowness) (repair func()) {
 	f.Logf("fault", "SLOW %+v", s)
 	var links []direction
 	for _, m := range f.servers {
-		m.SyncDelay, m.MachineDelay = s.Sync, s.Machine
+		m.SyncDelay, m.StateMachineDelay = s.Sync, s.Machine
 		for _, other := range without(f.Members(), m) {
 			links = append(links, direction{m.Host, other.Host})
 		}
@@ -82,7 +82,7 @@ func (f *fault) slowDown(s slowness) (repair func()) {
 	return func() {
 		repairLinks()
 		for _, m := range f.servers {
-			m.SyncDelay, m.MachineDelay = 0, 0
+			m.SyncDelay, m.StateMachineDelay = 0, 0
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (f *fault) expectSteadyService(s slowness) {
 		if err := write(bytes); err != nil {
 			f.Fail(result.SlowServes, "a write has failed, with slowness %+v: %v", s, err)
 		}
-		time.Sleep(f.Lasts / 4)
+		time.Sleep(f.Duration / 4)
 	}
 	f.expectForwarding(s)
 	now, leader := f.highestTerm(), f.Leader()

@@ -18,9 +18,9 @@ func (f *fault) clone() {
 	original, copied := f.servers[0], f.Spare()
 	f.reconnectPeers(original)
 	f.Logf(original.Name, "DISK COPIED to %s", copied.Name)
-	copied.TakeDisk(original)
+	copied.CopyDiskFrom(original)
 	copied.BadData = true
-	copied.Employ(original.ID)
+	copied.StartAsMember(original.ID)
 	for range 10 {
 		time.Sleep(100 * time.Millisecond)
 		if now, _ := copied.Status(); now.GetLeader() != 0 {
@@ -30,7 +30,7 @@ func (f *fault) clone() {
 	f.clients.AwaitService()
 	f.awaitRefusal(copied, server.ErrOldCopy)
 	f.expectRecoveryWarning(copied, "was refused as old")
-	copied.Retire()
+	copied.Decommission()
 }
 
 // reconnectPeers resets a server's connections to its peers, and waits for them to be re-established. An earlier fault may have
@@ -67,7 +67,7 @@ func (f *fault) rollBackLog() {
 	if err := errors.Join(err, directory.Close()); err != nil {
 		panic(err)
 	}
-	m.BadData, m.Spoilt = true, true
+	m.BadData, m.HasDamagedFile = true, true
 	repair := f.isolate(m)
 	release()
 	f.awaitRefusal(m, server.ErrOldCopy)

@@ -50,8 +50,8 @@ type damagedCluster struct {
 	since   time.Time
 }
 
-// neglect damages any number of servers in ways that only the operator can repair. At least one server keeps its data.
-func (f *fault) neglect() {
+// leaveDamage damages any number of servers in ways that only the operator can repair. At least one server keeps its data.
+func (f *fault) leaveDamage() {
 	f.awaitSecondOperators()
 	w := &damagedCluster{fault: f, before: f.watermarks()}
 	f.AwaitHealth()
@@ -68,13 +68,13 @@ func (f *fault) neglect() {
 			plan.OneOf(f.random, w.shutDown, w.shutDown, w.disconnect, w.blockDisk, w.unmount)(m)
 		}
 		f.clients.Burst()
-		time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond, f.Lasts))
+		time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond, f.Duration))
 	}
 	if f.oneIn(4) {
 		doAll(members, (*world.Machine).PowerOff)()
 	}
 	f.awaitSecondOperators()
-	time.Sleep(f.upTo(time.Millisecond, f.Lasts))
+	time.Sleep(f.upTo(time.Millisecond, f.Duration))
 	w.followAdvice()
 	w.repairAll()
 	w.completeMembers()
@@ -128,7 +128,7 @@ func (c *damagedCluster) loseLog(m *world.Machine) {
 		}
 	}
 	m.Disk.RollBack(damaged.Copy())
-	m.BadData, m.Spoilt = true, true
+	m.BadData, m.HasDamagedFile = true, true
 	c.addDefect(m, installEmpty, m.Wipe)
 }
 
@@ -188,7 +188,7 @@ func (c *damagedCluster) do(what repairAction, machines []*world.Machine) (helpe
 		c.Logf("operator", "AT %s: %s", d.at.Name, what)
 		c.Result.Events["advice followed: the operator "+string(what)]++
 		d.repair()
-		c.Disturb(0)
+		c.AllowFailures(0)
 		helped, c.since = true, time.Now()
 		return true
 	})

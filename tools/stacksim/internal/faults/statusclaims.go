@@ -55,7 +55,7 @@ func (f *fault) testSpareVoters(count int, summary string) {
 		stopped[0] = leader
 	}
 	defer doAll(stopped, plan.OneOf(f.random, (*world.Machine).Stop, (*world.Machine).Kill, (*world.Machine).PowerOff))()
-	f.Await(result.ClaimsHold, fmt.Sprintf("a write without %v, after %q", hostsOf(stopped), summary), f.clients.WriteAfresh)
+	f.Await(result.ClaimsHold, fmt.Sprintf("a write without %v, after %q", hostsOf(stopped), summary), f.clients.WriteWithNewClient)
 }
 
 func (f *fault) testRestart(m *world.Machine) {
@@ -72,7 +72,7 @@ func (f *fault) testRestart(m *world.Machine) {
 // expectEqualRules checks that every running member enforces the access rules, unless the status shows a warning.
 func (f *fault) expectEqualRules(now *clusterview.Status) {
 	for _, m := range f.Members() {
-		if f.Plan.Cluster.Access && len(now.Warnings) == 0 && m.Process != nil && !m.Process.HasRules() {
+		if f.Plan.Cluster.Access && len(now.Warnings) == 0 && m.Process != nil && !m.Process.HasAccessRules() {
 			f.Fail(result.ClaimsHold, "%s enforces no rules, and the status has no warning", m.Name)
 		}
 	}
@@ -89,7 +89,7 @@ func (f *fault) restartAll() {
 	doAll(f.Members(), plan.OneOf(f.random, (*world.Machine).Stop, (*world.Machine).Stop, (*world.Machine).PowerOff))()
 	f.AwaitHealth()
 	for _, m := range f.Members() {
-		f.clients.Replay(m)
+		f.clients.CheckWatchHistory(m)
 	}
 	f.clients.AwaitService()
 }

@@ -11,42 +11,42 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// A Program is one of the variants of the custom state machine. All variants behave like the key-value store, so one model fits all.
-type Program struct {
+// A StateMachine is one of the variants of the custom state machine. All variants behave like the key-value store, so one model fits all.
+type StateMachine struct {
 	Machine statemachine.Machine
 	// Keys returns all keys of the state machine. If needed is false, Keys may return nil to save CPU time.
 	Keys func(needed bool) *model.Page
-	// QueryBeside runs a query on the committed data, concurrently with commands. It is nil unless the state machine is on disk.
-	QueryBeside func(ctx context.Context, query []byte) []byte
+	// QueryConcurrently runs a query on the committed data, concurrently with commands. It is nil unless the state machine is on disk.
+	QueryConcurrently func(ctx context.Context, query []byte) []byte
 
 	custom *customMachine // custom is nil for a state machine of package typed.
 }
 
 const operatorsMachine = "the operator's machine"
 
-// NewProgram returns a state machine with which the operator can read the cluster's backups. No faults are injected into it.
-func (w *World) NewProgram(disk *memfs.Disk) Program {
+// NewStateMachine returns a state machine with which the operator can read the cluster's backups. No faults are injected into it.
+func (w *World) NewStateMachine(disk *memfs.Disk) StateMachine {
 	host := &Machine{Name: operatorsMachine, Disk: disk, world: w}
 	if form := w.Plan.Cluster.Machine; form == plan.Typed || form == plan.Durable {
-		return host.newProgram(form)
+		return host.newStateMachine(form)
 	}
-	return host.newProgram(plan.Custom)
+	return host.newStateMachine(plan.Custom)
 }
 
-func (m *Machine) newProgram(form plan.Machine) Program {
+func (m *Machine) newStateMachine(form plan.MachineKind) StateMachine {
 	cluster := &m.world.Plan.Cluster
 	if form == plan.Typed {
-		return newTypedProgram(cluster.Versioned, m.Held)
+		return newTypedStateMachine(cluster.Versioned, m.RunsOldBinary)
 	}
-	c := &customMachine{store: kv.New(1), host: m, held: m.Held}
-	p := Program{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
+	c := &customMachine{store: kv.New(1), host: m, held: m.RunsOldBinary}
+	p := StateMachine{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
 	if form != plan.Durable && m.hasExistingData() {
 		c.store = m.dataAtStart()
 	}
 	switch {
 	case form == plan.Durable:
 		d := &durableMachine{customMachine: c, files: m.Disk.Mount()}
-		p.Machine, p.QueryBeside = d.asPlanned(cluster), d.queryCommitted
+		p.Machine, p.QueryConcurrently = d.asPlanned(cluster), d.queryCommitted
 	case form == plan.Streaming && cluster.Batching:
 		p.Machine = &struct {
 			*streamingMachine
@@ -59,10 +59,10 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 }
 
 // Diverge makes the digest of a streaming state machine differ from its peers' digests, without changing what clients read.
-func (p Program) Diverge() { p.custom.diverged = true }
+func (p StateMachine) Diverge() { p.custom.diverged = true }
 
-// Needs returns the feature level and the state machine version that a command requires.
-func (w *World) Needs(c *model.Command) (release, version uint32) {
+// RequiredVersions returns the feature level and the state machine version that a command requires.
+func (w *World) RequiredVersions(c *model.Command) (release, version uint32) {
 	switch cluster := &w.Plan.Cluster; {
 	case c.Kind != model.Transact && c.Kind != model.Renew && c.Kind != model.Tick:
 	case cluster.Machine == plan.Store:
@@ -76,9 +76,9 @@ func (w *World) Needs(c *model.Command) (release, version uint32) {
 func (w *World) modelSettings() model.Settings {
 	limits := w.Plan.Limits
 	s := model.Settings{
-		Sessions: limits["CustomSessionsMax"], Events: w.Plan.Cluster.Events,
+		Sessions: limits["CustomSessionsMax"], Events: w.Plan.Cluster.WatchHistory,
 		StartsPerTick: limits["startsPerTick"], DeletionsPerTick: limits["deletionsPerTick"],
-		Decode: model.Decode, Needs: w.Needs,
+		Decode: model.Decode, RequiredVersions: w.RequiredVersions,
 		Encode: func(c *model.Command, r model.Response) []byte { return padResponse(c, r.Bytes()) },
 	}
 	switch w.Plan.Cluster.Machine {

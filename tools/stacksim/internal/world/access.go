@@ -49,14 +49,14 @@ func (f rulesFileSystem) OpenFile(path string, flag int, mode fs.FileMode) (envi
 // that a server's log, which states the number, shows whether the server has loaded the new rules.
 func (w *World) drawRules() (text string, count int) {
 	rules := []model.Grant{{Name: ClientName, Writes: true}}
-	for count = 1 + 2*rand.N(4) + w.Model.Rulings()%2; len(rules) < count; {
+	for count = 1 + 2*rand.N(4) + w.Model.RuleVersions()%2; len(rules) < count; {
 		grant := model.Grant{Name: seeded.OneOf(TenantNames...), Writes: rand.N(2) == 0}
 		if w.Plan.Cluster.Machine == plan.Store {
 			grant.Prefix = seeded.OneOf(rulePrefixes...)
 		}
 		rules = append(rules, grant)
 	}
-	w.Model.Rule(rules)
+	w.Model.BeginRuleChange(rules)
 	for _, grant := range rules {
 		rights := map[bool]string{false: "query", true: "apply"}
 		if w.Plan.Cluster.Machine == plan.Store {
@@ -76,7 +76,7 @@ func (m *Machine) writeRules(text string) {
 
 // rewriteRules overwrites the rules file in place and in two steps, so that a running server may read a half-written file.
 func (m *Machine) rewriteRules(text string) {
-	if m.Process == nil || !m.Process.HasRules() {
+	if m.Process == nil || !m.Process.HasAccessRules() {
 		m.writeRules(text)
 		return
 	}
@@ -100,8 +100,8 @@ func (w *World) installFirstRules() {
 	}
 }
 
-// ChangeRules repeatedly rolls out new access rules, one server at a time, until the context ends.
-func (w *World) ChangeRules(ctx context.Context) {
+// ChangeAccessRules repeatedly rolls out new access rules, one server at a time, until the context ends.
+func (w *World) ChangeAccessRules(ctx context.Context) {
 	for seeded.Sleep(ctx, time.Second+rand.N(5*time.Second)) {
 		text, count := w.drawRules()
 		for _, m := range w.Machines {
@@ -119,13 +119,13 @@ func (w *World) ChangeRules(ctx context.Context) {
 		})
 		if ctx.Err() == nil {
 			w.Result.Events["changes of rules"]++
-			w.Model.RulesArrived()
+			w.Model.EndRuleChange()
 		}
 	}
 }
 
 // TenantTLS returns a TLS configuration that issues a short-lived certificate for each handshake. All expire by holder.Until.
-func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
+func (w *World) TenantTLS(holder *model.Identity) *tls.Config {
 	settings := w.TLS(holder.Names[0])
 	settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		life := min(2*time.Second+rand.N(time.Minute), holder.Until-w.Now())
@@ -135,5 +135,5 @@ func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
 	return settings
 }
 
-// HasRules reports whether the process has logged that access rules are in force.
-func (p *Process) HasRules() bool { return p.rules != "" }
+// HasAccessRules reports whether the process has logged that access rules are in force.
+func (p *Process) HasAccessRules() bool { return p.rules != "" }

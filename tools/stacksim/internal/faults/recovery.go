@@ -23,7 +23,7 @@ const reportTime = 2500 * time.Millisecond
 
 // readSurvivor reads a data directory as `cluster recover` does. It runs in a simulated process, so that coverage is recorded.
 func readSurvivor(files environment.FileSystem, before raft.Index) (*operator.Survivor, error) {
-	defer seeded.Outside()()
+	defer seeded.LeaveTemporarily()()
 	new(seeded.Process).Enter()
 	return operator.ReadSurvivor(environment.Environment{FileSystem: files}, world.Directory, before)
 }
@@ -102,14 +102,14 @@ func (f *fault) checkRecovery(m *world.Machine) {
 	if err = cmp.Or(err, unread); err != nil {
 		f.Fail(result.Durable, "the directory of %s can't be read: %v", m.Name, err)
 	}
-	if !f.Model.Holds(uint64(stored.Snapshot.Index), entries, min(found.Report.Committed, found.Report.Read)) {
+	if !f.Model.ContainsApplied(uint64(stored.Snapshot.Index), entries, min(found.Report.Committed, found.Report.Read)) {
 		f.Fail(result.ReportsTrue, "a recovery calls entries of %s committed that are not: %+v", m.Name, *found.Report)
 	}
 	if stored.Snapshot.Index == 0 && f.Plan.Cluster.ExistingData != plan.NoCopies {
-		f.Exempt(result.StateUnsaved)
+		f.Exempt(result.RecoveredBeforeSnapshot)
 		return
 	}
-	f.Model.Recovered(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)
+	f.Model.CheckRecovery(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)
 }
 
 // bestSurvivor returns the directory that a recovery chooses among all members. That directory must have every committed entry.
@@ -141,7 +141,7 @@ func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, la
 		f.Fail(result.Recovers, "a recovery chooses no directory: %v", err)
 	}
 	stored, entries, err := f.ReadLog(disks[owners[best]])
-	if err != nil || !f.Model.Holds(uint64(stored.Snapshot.Index), entries, committed) {
+	if err != nil || !f.Model.ContainsApplied(uint64(stored.Snapshot.Index), entries, committed) {
 		lack = errors.Join(fmt.Errorf("a recovery chooses %s, which lacks committed entries", owners[best]), err)
 	}
 	return best, lack
@@ -150,7 +150,7 @@ func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, la
 // rehearseRecovery checks that a recovery would find all committed data if the cluster were lost now. It changes nothing, and skips
 // the check while the operator is creating or repairing the cluster.
 func (f *fault) rehearseRecovery() {
-	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.Spoilt }) {
+	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.HasDamagedFile }) {
 		return // A directory that a fault has damaged need not be readable. [fault.checkSalvage] covers that case.
 	}
 	select {
@@ -172,7 +172,7 @@ func (f *fault) checkSalvage(m *world.Machine, intact environment.FileSystem) {
 		return
 	}
 	if read, snapshot := found.Report.Read, uint64(stored.Snapshot.Index); read > snapshot {
-		f.Model.Recovered(m.Name, snapshot, entries[:min(int(read-snapshot), len(entries))], f.load(found.Write).keys)
+		f.Model.CheckRecovery(m.Name, snapshot, entries[:min(int(read-snapshot), len(entries))], f.load(found.Write).keys)
 	}
 	if found.Report.Read < found.Report.Last && found.Doubt() == nil {
 		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s: %+v", m.Name, *found.Report)

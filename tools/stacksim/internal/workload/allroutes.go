@@ -12,13 +12,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// volleyTimeout is long enough for the requests of a volley to outlast most faults.
-const volleyTimeout = 4 * time.Second
+// allRoutesTimeout is long enough for the requests of [Workload.SendOnAllRoutes] to outlast most faults.
+const allRoutesTimeout = 4 * time.Second
 
-// Volley sends a write and a read through every route at once, mostly to the given server, without waiting for the responses.
+// SendOnAllRoutes sends a write and a read through every route at once, mostly to the given server, without waiting for the responses.
 // Callers that pick their own time and server would rarely have a request in flight where a fault strikes.
-func (wl *Workload) Volley(at *world.Machine) {
-	if wl.hushed || wl.world.Plan.Diagnose {
+func (wl *Workload) SendOnAllRoutes(at *world.Machine) {
+	if wl.paused || wl.world.Plan.Diagnose {
 		return
 	}
 	wl.world.Result.Events["volleys"]++
@@ -37,7 +37,7 @@ func (wl *Workload) Volley(at *world.Machine) {
 		for _, r := range []*request{write, read} {
 			if r.at.Process != nil {
 				wl.begin(func(h *host) {
-					_ = wl.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
+					_ = wl.perform(context.Background(), "a volley", h.newRoute(via), r, allRoutesTimeout)
 				})
 			}
 		}
@@ -54,8 +54,8 @@ func (wl *Workload) sessionsMax() int {
 	return wl.world.Plan.Limits["sessionsMax"]
 }
 
-// CrowdOutSessions evicts all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
-func (wl *Workload) CrowdOutSessions(at *world.Machine) {
+// EvictSessions evicts all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
+func (wl *Workload) EvictSessions(at *world.Machine) {
 	count := wl.sessionsMax()
 	if p := at.Process; p != nil && p.Service != nil && count <= tinySessionsMax {
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
@@ -82,21 +82,21 @@ func (wl *Workload) begin(task func(*host)) {
 func (h *host) replayAt(m *world.Machine) {
 	prefix := seeded.OneOf("", prefixes[0], prefixes[0]+"0", h.drawPrefix())
 	for count := 1 + rand.N(3); count > 0 && h.world.Cluster != 0; count-- {
-		now := h.world.Model.Now().Revision
+		now := h.world.Model.CurrentState().Revision
 		after := now - min(now, rand.N(seeded.OneOf[uint64](2, 10, 60)))
 		w := &watcher{tracked: h.world.Model.Watch("a replay at "+m.Name, prefix, h.world.Cluster, after)}
 		w.began = h.world.Now()
 		ctx, cancel := context.WithTimeout(context.Background(), rand.N(time.Second))
 		err := grpcTransport{h}.watch(ctx, destination{address: m.Address(), cluster: h.world.Cluster}, w, now)
 		cancel()
-		if h.checkEnd(w, err); isForgotten(err) && w.began >= h.world.StrangerUntil {
-			w.tracked.Forgotten(false)
+		if h.checkEnd(w, err); isForgotten(err) && w.began >= h.world.ForeignServerUntil {
+			w.tracked.CheckHistoryLost(false)
 		}
 	}
 }
 
-// Replay checks parts of a server's watch history, and returns when it is done. It does nothing for a custom state machine.
-func (wl *Workload) Replay(at *world.Machine) {
+// CheckWatchHistory checks parts of a server's watch history, and returns when it is done. It does nothing for a custom state machine.
+func (wl *Workload) CheckWatchHistory(at *world.Machine) {
 	if !wl.custom() {
 		seeded.OneOf(wl.hosts...).replayAt(at)
 	}

@@ -26,8 +26,8 @@ func (f *fault) holdRequests() {
 	f.clients.Burst()
 	if m := f.servers[0]; f.overlap == overlapAny && !f.Plan.Diagnose {
 		release, longer := f.blockOneStage(m), f.upTo(10*time.Millisecond, 100*time.Millisecond, 2*time.Second)
-		f.clients.Volley(m)
-		f.Disturb(lastMoment + longer)
+		f.clients.SendOnAllRoutes(m)
+		f.AllowFailures(lastMoment + longer)
 		defer f.sites.running.Go(func() {
 			time.Sleep(longer)
 			release()
@@ -56,7 +56,7 @@ func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
 	repair, areLost := f.impair(fromOne(m.Host, workload.Hosts), memnet.Impairment{Cut: true}), f.oneIn(2)
 	return func() {
 		if areLost {
-			f.clients.CrowdOutSessions(m)
+			f.clients.EvictSessions(m)
 			for _, host := range workload.Hosts {
 				f.Network.Reset(m.Host, host)
 			}
@@ -67,11 +67,11 @@ func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
 
 // waitOut waits for the fault's duration. Near the end, it may send requests and have the other servers compact their logs.
 func (f *fault) waitOut() {
-	f.Disturb(f.Lasts)
-	end := time.After(f.Lasts)
-	if f.Lasts > 2*lastMoment && f.overlap != overlapNone && !f.Plan.Diagnose {
-		time.Sleep(f.Lasts - lastMoment)
-		if f.clients.Volley(f.servers[0]); f.oneIn(2) {
+	f.AllowFailures(f.Duration)
+	end := time.After(f.Duration)
+	if f.Duration > 2*lastMoment && f.overlap != overlapNone && !f.Plan.Diagnose {
+		time.Sleep(f.Duration - lastMoment)
+		if f.clients.SendOnAllRoutes(f.servers[0]); f.oneIn(2) {
 			for _, m := range without(f.Members(), f.servers[0]) {
 				go m.Compact()
 			}
@@ -97,6 +97,6 @@ func (in *injector) atMilestone(m *world.Machine, reached plan.Milestone) {
 		in.Logf(m.Name, "MILESTONE: it %s", reached)
 		in.strike(m, rand.N(2) == 0)
 	} else if slices.Contains([]plan.Milestone{plan.Started, plan.Loaded, plan.Elected}, reached) && in.Cluster != 0 {
-		in.clients.Volley(m)
+		in.clients.SendOnAllRoutes(m)
 	}
 }

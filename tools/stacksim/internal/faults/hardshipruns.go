@@ -29,7 +29,7 @@ type faultyMachine struct {
 
 // runHardships injects a fault's hardships into a healthy cluster, checks the service and the status, and repairs the machines.
 func (f *fault) runHardships() {
-	f.IsEnduring = true
+	f.HasHardships = true
 	f.clients.AwaitService() // Let the clients learn the members' addresses, which they do when first served.
 	if f.IsDrill {
 		f.clients.AwaitApplications()
@@ -44,10 +44,10 @@ func (f *fault) runHardships() {
 	if len(f.Hardships) == 1 && f.HasQuorum() && f.isSimple() {
 		f.clients.AwaitService()
 		if f.IsDrill && f.oneIn(2) {
-			f.IsEnduring = false
+			f.HasHardships = false
 			f.testClaims()
-			f.Disturb(0)
-			f.IsEnduring = true
+			f.AllowFailures(0)
+			f.HasHardships = true
 		}
 	}
 	f.repairInTurn(faulty, f.clients.AwaitApplications)
@@ -61,7 +61,7 @@ func (f *fault) runHardships() {
 
 // isSimple reports whether the first hardship leaves every client a route to the cluster, and shows in the status at once.
 func (f *fault) isSimple() bool {
-	return !slices.Contains([]plan.Kind{plan.Renumber, plan.ClosedPort, plan.FailingSnapshots, plan.FullDisk}, f.Hardships[0].Kind)
+	return !slices.Contains([]plan.Kind{plan.AddressChange, plan.ClosedPort, plan.FailingSnapshots, plan.FullDisk}, f.Hardships[0].Kind)
 }
 
 func (f *fault) beginHardships(pause func()) (faulty []faultyMachine) {
@@ -71,12 +71,12 @@ func (f *fault) beginHardships(pause func()) (faulty []faultyMachine) {
 		}
 		f.Target = h.Target
 		f.resolveTarget()
-		f.clients.Volley(f.servers[0])
+		f.clients.SendOnAllRoutes(f.servers[0])
 		f.Logf("fault", "HARDSHIP %s at %v", h.Kind, hostsOf(f.servers))
 		f.Result.Events["hardships: "+string(h.Kind)]++
 		kind := hardships[h.Kind]
 		cost := f.allowanceFor(h)
-		f.Setback(cost)
+		f.NoteHardshipChange(cost)
 		unrepaired := len(f.servers)
 		for _, m := range f.servers {
 			at := slices.IndexFunc(faulty, func(b faultyMachine) bool { return b.at == m })
@@ -92,12 +92,12 @@ func (f *fault) beginHardships(pause func()) (faulty []faultyMachine) {
 				unrepaired--
 				// Dead connections stay dead after the repair, so the extra time for them is still allowed.
 				if unrepaired == 0 && h.Kind != plan.DeadConnection {
-					f.Setback(-cost)
+					f.NoteHardshipChange(-cost)
 				}
 			})
 			faulty[at].symptoms = append(faulty[at].symptoms, symptomsOf(h)...)
 		}
-		f.Setback(0)
+		f.NoteHardshipChange(0)
 	}
 	return faulty
 }
@@ -111,38 +111,38 @@ var transientFaults = map[plan.Kind]func(*fault){
 // addTransientFault injects an ordinary fault on top of the hardships, and returns the machine that the fault has hit.
 func (f *fault) addTransientFault() *world.Machine {
 	transient := f.newFault(plan.Fault{
-		Kind:   plan.OneOf(f.random, slices.Sorted(maps.Keys(transientFaults))...),
-		Target: plan.OneOf(f.random, plan.Leader, plan.Follower),
-		Lasts:  f.upTo(200*time.Millisecond, 2*time.Second), Details: f.random.Uint64(),
+		Kind:     plan.OneOf(f.random, slices.Sorted(maps.Keys(transientFaults))...),
+		Target:   plan.OneOf(f.random, plan.Leader, plan.Follower),
+		Duration: f.upTo(200*time.Millisecond, 2*time.Second), Seed: f.random.Uint64(),
 	})
 	transient.resolveTarget()
-	f.Logf("fault", "STRIKES %s with %s, for %v", transient.host, transient.Kind, transient.Lasts)
-	defer increment(&f.Troubles)()
+	f.Logf("fault", "STRIKES %s with %s, for %v", transient.host, transient.Kind, transient.Duration)
+	defer increment(&f.ActiveFaults)()
 	transientFaults[transient.Kind](transient)
-	f.Setback(workload.FailoverTime)
+	f.NoteHardshipChange(workload.FailoverTime)
 	return transient.servers[0]
 }
 
 // checkService checks the invariants served and shows-symptoms. If the hardships make the cluster unavailable, it waits for the
 // fault's full duration.
 func (f *fault) checkService(faulty []faultyMachine) {
-	end := time.Now().Add(f.Lasts)
+	end := time.Now().Add(f.Duration)
 	for range 2 { // Wait twice, because an application's first call may have avoided the hardship by chance.
 		f.clients.AwaitApplications()
 	}
-	if f.Lasts >= plan.LastingTime {
+	if f.Duration >= plan.LongHardshipTime {
 		defer f.expectBoundedCost(end)()
 	}
 	if f.IsDrill { // Polling the status is too expensive while the callers are active.
 		f.expectFaultsNamed(faulty)
 	}
 	isChecked := false
-	for ; time.Now().Before(end) && (!f.HasQuorum() || f.ShieldsLeader()); time.Sleep(time.Second / 4) {
-		if !isChecked && f.clients.Failing() != "" {
+	for ; time.Now().Before(end) && (!f.HasQuorum() || f.IsLeaderPortClosed()); time.Sleep(time.Second / 4) {
+		if !isChecked && f.clients.WaitingApplication() != "" {
 			isChecked = true
 			f.expectWarning()
 		}
-		f.Excuse()
+		f.RestartAwaitTimeout()
 	}
 }
 
@@ -156,7 +156,7 @@ func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 	return func() {
 		defer cancel()
 		writers.Wait()
-		f.Excuse()
+		f.RestartAwaitTimeout()
 		f.Evaluate(result.SlowStable)
 		if won := f.Result.Events[world.ElectionsWon] - before; won > len(f.Members()) {
 			f.Fail(result.SlowStable, "the servers have won %d elections while the faults stayed the same", won)
@@ -182,15 +182,15 @@ func (f *fault) repairInTurn(faulty []faultyMachine, demandService func()) {
 		for _, end := range b.ends {
 			end()
 		}
-		f.Setback(0)
+		f.NoteHardshipChange(0)
 		if turn == len(faulty)-1 || !f.oneIn(8) {
 			time.Sleep(time.Second) // Give the server time to start, so that it counts towards the quorum.
 			demandService()
 		}
 	}
-	f.IsEnduring = false
-	f.Allowance = 0
-	f.Disturb(0)
+	f.HasHardships = false
+	f.FailoverAllowance = 0
+	f.AllowFailures(0)
 }
 
 // runCreationHardships injects hardships into a cluster that is being created. The initial state is chosen and transferred within
@@ -200,7 +200,7 @@ func (f *fault) runCreationHardships() {
 		time.Sleep(time.Millisecond)
 	}
 	repairLinks := f.slowTransfers()
-	f.running.Go(func() { _ = f.clients.WriteAfresh() }) // The model has already checked the outcome.
+	f.running.Go(func() { _ = f.clients.WriteWithNewClient() }) // The model has already checked the outcome.
 	switch {
 	case len(f.Hardships) > 1: // Begin at once, so that the later hardships still come before the first snapshot.
 	case f.oneIn(2):
@@ -208,11 +208,11 @@ func (f *fault) runCreationHardships() {
 	default:
 		f.awaitFirstSuccess(plan.OneOf(f.random, (*world.Machine).Ready, (*world.Machine).CatchUp))
 	}
-	f.IsEnduring = true
-	f.Setback(creationTime)
+	f.HasHardships = true
+	f.NoteHardshipChange(creationTime)
 	faulty := f.beginHardships(f.awaitDiskStep)
 	repairLinks()
-	time.Sleep(f.Lasts)
+	time.Sleep(f.Duration)
 	f.awaitNewClient()
 	f.repairInTurn(faulty, f.awaitNewClient)
 }
@@ -239,15 +239,15 @@ const creationTime = 10 * time.Second
 func (f *fault) awaitNewClient() {
 	for f.HasQuorum() {
 		began := f.Now()
-		err := f.clients.WriteAfresh()
+		err := f.clients.WriteWithNewClient()
 		if err == nil {
 			f.Result.Events["new clusters that served under hardships"]++
 			break
 		}
-		if began > f.ServesFrom()+f.Allowance {
+		if began > f.FailoverStart()+f.FailoverAllowance {
 			f.Fail(result.Served, "a quorum of the new cluster does not serve: %v", err)
 		}
-		f.Excuse()
+		f.RestartAwaitTimeout()
 		time.Sleep(100 * time.Millisecond)
 	}
 	f.clients.AwaitApplications()
