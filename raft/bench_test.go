@@ -9,9 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// What is measured here is the core with its driver, over memory.Blocks as the
-// store and a queue as the network, in one thread and in virtual time. The same
-// work on other implementations is measured in the module bench.
+// These benchmarks measure the core with its driver, in one thread and in virtual time, with memory.Blocks as the store
+// and a queue as the network. The module bench measures the same work on other implementations.
 
 const (
 	benchHeartbeat = raft.Duration(100_000_000)
@@ -19,16 +18,16 @@ const (
 	benchMinute    = 600 * benchHeartbeat
 	benchBurst     = min(64, raft.MaxBatch)
 	benchCommand   = 16   // bytes
-	benchCompact   = 4096 // entries between two snapshots of a node
-	benchKeep      = 128  // entries kept behind a snapshot
+	benchCompact   = 4096 // the number of entries between two snapshots of a node
+	benchKeep      = 128  // the number of entries that compaction keeps before a snapshot
 )
 
-// benchCluster is a cluster in one thread. Nothing in it allocates once it is
-// built, so that what is counted is the core's.
+// benchCluster is a cluster that runs in one thread. It allocates nothing once it is built, so any allocation that a
+// benchmark counts comes from the core.
 type benchCluster struct {
 	nodes    []*benchNode
 	now      raft.Instant
-	paused   int // the node that neither runs nor is reached, or -1
+	paused   int // the node that neither runs nor receives messages, or -1
 	proposed uint64
 	batch    [benchBurst]raft.Entry
 	commands [benchBurst * benchCommand]byte
@@ -40,7 +39,7 @@ type benchCluster struct {
 	bytes                              [4096 * benchCommand]byte
 }
 
-// benchMessage is a message on its way; its entries are copies.
+// benchMessage is a message in flight, with copies of its entries.
 type benchMessage struct {
 	message raft.Message
 	entries []raft.Entry
@@ -50,7 +49,7 @@ type benchNode struct {
 	cluster  *benchCluster
 	driver   raft.Driver
 	store    memory.Blocks
-	deaf     bool // what it sends is thrown away
+	deaf     bool // the node's messages are discarded
 	commands uint64
 	sum      uint64
 	applied  raft.Index
@@ -198,8 +197,7 @@ func (c *benchCluster) settle() {
 	}
 }
 
-// wake moves time on to the next deadline and lets the nodes that are due do what
-// they have to.
+// wake advances time to the next deadline, and wakes the nodes whose timers are due.
 func (c *benchCluster) wake(limit raft.Instant) {
 	next := limit
 	for i, n := range c.nodes {
@@ -235,8 +233,8 @@ func (c *benchCluster) commit(count int) {
 	}
 }
 
-// elect pauses the leader until the others have elected another and have applied
-// its first entry, and then lets it come back and catch up.
+// elect pauses the leader until the others have elected a successor and applied its first entry. It then lets the old
+// leader return and catch up.
 func (c *benchCluster) elect() {
 	c.paused = c.leader()
 	c.settle()
@@ -277,19 +275,18 @@ func BenchmarkElection(b *testing.B) {
 	}
 }
 
-// benchReception is what a node is given again and again, prepared anew for each
-// time where it would otherwise mean something else.
+// benchReception is a message that a node receives repeatedly. The message is prepared anew each time if a plain
+// repetition would take another path through the code.
 type benchReception struct {
 	name    string
-	toLead  bool // to the leader; else to a follower
+	toLead  bool // the receiver is the leader, and not a follower
 	kind    raft.MessageKind
 	prepare func(*benchNode, *raft.Message, *raft.Payload)
 }
 
-// benchReceptions has each kind of message, with what it does to its receiver in
-// its name: most kinds do their full work once only, and are late after that. The
-// full work of replies is in BenchmarkCommit, BenchmarkIdleMinute and
-// BenchmarkElection.
+// benchReceptions lists each kind of message, under a name that says what the message does to its receiver. Most kinds
+// do their full work only once, and are duplicates after that. BenchmarkCommit, BenchmarkIdleMinute and
+// BenchmarkElection measure the full work of replies.
 func benchReceptions() []benchReception {
 	chunk := make([]byte, 1<<10)
 	entries := []raft.Entry{{Data: make([]byte, benchCommand)}}
@@ -306,7 +303,7 @@ func benchReceptions() []benchReception {
 		}},
 		{"VoteReply/late", true, raft.VoteReply, nothing},
 		{"Append/a new entry stored", false, raft.Append, func(n *benchNode, m *raft.Message, p *raft.Payload) {
-			n.apply() // and compact now and then
+			n.apply() // This also compacts the log from time to time.
 			node := n.driver.Node()
 			m.Index, m.LogTerm, m.EntryTerm = node.Last(), node.Term(), node.Term()
 			m.Last, m.Commit, m.Bytes = m.Index+1, m.Index, benchCommand
@@ -323,7 +320,7 @@ func benchReceptions() []benchReception {
 		{"Heartbeat/echoed", false, raft.Heartbeat, nothing},
 		{"HeartbeatReply/known already", true, raft.HeartbeatReply, nothing},
 		{"SnapshotChunk/a first KiB stored", false, raft.SnapshotChunk, func(n *benchNode, m *raft.Message, p *raft.Payload) {
-			snapshot.Digest++ // another snapshot, so that this is its first chunk
+			snapshot.Digest++ // A new digest makes this the first chunk of another snapshot.
 			snapshot.Term = n.driver.Node().Term()
 			configuration, index := n.driver.Node().Configuration()
 			snapshot.Configuration, snapshot.ConfigurationIndex = *configuration, index
@@ -351,9 +348,8 @@ func benchReceptions() []benchReception {
 
 var fetched = [1]raft.Entry{{Index: 1, Term: 1}}
 
-// BenchmarkReceive is Driver.Receive for each kind of message: the step itself,
-// the writes it asks for, the steps that are due after it, and what the driver
-// does to hand the answer to a transport that throws it away.
+// BenchmarkReceive measures Driver.Receive for each kind of message. That includes the step, its writes, the steps that
+// are due afterwards, and passing the reply to a transport that discards it.
 func BenchmarkReceive(b *testing.B) {
 	for _, r := range benchReceptions() {
 		b.Run(r.name, func(b *testing.B) {

@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	smallLog     = 32 // entries a small store has place for
+	smallLog     = 32 // the number of entries that fit into a small store
 	smallReserve = 6
 )
 
-// smallCluster is three servers on stores with little place.
+// smallCluster returns three servers with small stores.
 func smallCluster(t *testing.T, fresh func(entries uint32) syncStore) (*testCluster, []*storeServer) {
 	t.Helper()
 	tc := emptyTestCluster(t)
@@ -76,7 +76,7 @@ func (s *storeServer) proposeMany(count int) (raft.Index, raft.Refusal) {
 	return index, refusal
 }
 
-// fill proposes until the log has no room and returns how many were taken.
+// fill proposes commands until the log has no room, and returns how many were accepted.
 func (s *storeServer) fill(between func()) int {
 	s.tc.t.Helper()
 	for taken := range smallLog + 1 {
@@ -97,7 +97,7 @@ func TestProposalsAreRefusedAtTheReserveAndNoOpsStillFit(t *testing.T) {
 		exchange(tc, servers, 2*timeout)
 		leader := leaderOf(t, servers)
 		taken := leader.fill(func() { exchange(tc, servers, millisecond) })
-		if want := smallLog - smallReserve - 1; taken != want { // one is the no-op
+		if want := smallLog - smallReserve - 1; taken != want { // The no-op takes one entry.
 			t.Errorf("%d proposals were taken, want %d", taken, want)
 		}
 		if room := leader.Room(); room.Entries != smallReserve {
@@ -133,7 +133,7 @@ func TestAFullClusterIsWritableAgainWhenAQuorumIsBackAndASnapshotIsTaken(t *test
 			s.down = s != leader
 		}
 		commit := leader.node().Commit()
-		for range 5 { // with the no-op that is all but the reserve
+		for range 5 { // Together with the no-op, this fills all but the reserve.
 			if _, refusal := leader.proposeMany((smallLog - smallReserve - 1) / 5); refusal.Code != raft.OK {
 				t.Fatalf("the leader alone refuses: %v", refusal)
 			}
@@ -145,7 +145,7 @@ func TestAFullClusterIsWritableAgainWhenAQuorumIsBackAndASnapshotIsTaken(t *test
 		if leader.node().Role() == raft.Leader || leader.node().Commit() != commit {
 			t.Fatal("a leader alone should commit nothing and step down")
 		}
-		for _, s := range servers { // one after the other, so that the full log is in each quorum
+		for _, s := range servers { // The servers take turns, so that the full log is in every quorum.
 			if s.down {
 				s.Crash()
 				s.start()
@@ -185,8 +185,8 @@ func TestAFullClusterIsWritableAgainWhenAQuorumIsBackAndASnapshotIsTaken(t *test
 	})
 }
 
-// A leader knows first what is committed, and compacts it. What it has filled another
-// log with must not keep that server from leading when it is gone.
+// A leader learns first what is committed, so it can compact before its followers can. The entries with which it has
+// filled a follower's log must not keep that follower from leading once the leader is gone.
 func TestAFollowerKeepsHalfTheReserveForNoOpsAndConfigurations(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		tc := emptyTestCluster(t)
@@ -241,8 +241,8 @@ func TestAServerWithoutRoomForANoOpDoesNotCampaignUntilASnapshotMakesRoom(t *tes
 	})
 }
 
-// withRuns returns server 1 of three, whose log has runs of one entry each, of
-// the terms from 1 on, committed as far as a test says.
+// withRuns returns server 1 of three, whose log has one entry in each term from 1 to runs. The function commit chooses
+// the commit index.
 func withRuns(t *testing.T, fresh func(entries uint32) syncStore, runs int, commit func(last raft.Index) raft.Index) *storeServer {
 	t.Helper()
 	tc := emptyTestCluster(t)
@@ -254,7 +254,7 @@ func withRuns(t *testing.T, fresh func(entries uint32) syncStore, runs int, comm
 	return s
 }
 
-// addRun gives the server the entry at an index, of the same term, by its leader.
+// addRun delivers the entry at an index to the server. The entry's term equals its index.
 func (s *storeServer) addRun(index, commit raft.Index) {
 	s.tc.t.Helper()
 	s.tc.inFlight = nil
@@ -280,7 +280,7 @@ func TestAFullTableOfTermRunsForgetsCommittedRuns(t *testing.T) {
 		}
 		for index := raft.Index(1); index <= raft.MaxTermRuns+5; index++ {
 			want := raft.Committed
-			if index < 5 { // of entry 5 the term is still known
+			if index < 5 { // Entry 5 is the base, whose term is still known.
 				want = raft.Unknown
 			}
 			if fate := s.node().Fate(index, raft.Term(index)); fate != want {
@@ -295,7 +295,7 @@ func TestAFullTableOfTermRunsForgetsCommittedRuns(t *testing.T) {
 	})
 }
 
-// The limit: a log with MaxTermRuns uncommitted runs can take no further term.
+// This is a known limit: a log with MaxTermRuns uncommitted runs can take no further term.
 func TestAFullTableOfUncommittedTermRunsTakesNoFurtherTerm(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		s := withRuns(t, fresh, raft.MaxTermRuns, nothing)
@@ -317,7 +317,7 @@ func TestAFullTableOfUncommittedTermRunsTakesNoFurtherTerm(t *testing.T) {
 		if len(s.tc.inFlight) != 1 || !s.tc.inFlight[0].Full || s.tc.inFlight[0].Index != raft.MaxTermRuns {
 			t.Errorf("the answer is %v", s.tc.inFlight)
 		}
-		// The leader's next message commits what is there; then there is room.
+		// The leader's next message commits the existing entries, which makes room.
 		s.addRun(raft.MaxTermRuns+1, raft.MaxTermRuns)
 		s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: raft.MaxTermRuns + 1, Commit: raft.MaxTermRuns})
 		s.addRun(raft.MaxTermRuns+1, raft.MaxTermRuns)
@@ -341,12 +341,12 @@ func TestAFullTableOfTermRunsWhoseFirstIsCommittedTakesOneMore(t *testing.T) {
 	})
 }
 
-// The reserve counts for runs as it does for entries. A board has fewer marks
-// than runs, so that there the marks are used up before.
+// The reserve applies to term runs as it does to entries. A board tracks fewer uncommitted batches than term runs, so
+// it reaches the limit on batches first.
 func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		runs int // before the leader's own
+		runs int // the number of runs before the leader's own run
 		want raft.Code
 	}{
 		{"one more run is left than the reserve", raft.MaxTermRuns - 4, raft.OK},
@@ -390,8 +390,8 @@ func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testi
 	}
 }
 
-// A running node forgets committed runs of terms, and a restart must be able to: so
-// what is committed is recorded before, also where no term has to be.
+// A running node drops committed term runs, and a restart must be able to drop them too. So the commit index is stored
+// first, even if the term and the vote need no write.
 func TestARestartCanDropTheTermRunsThatTheRunningNodeDropped(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		s := withRuns(t, fresh, raft.MaxTermRuns, nothing)
@@ -410,7 +410,7 @@ func TestARestartCanDropTheTermRunsThatTheRunningNodeDropped(t *testing.T) {
 	})
 }
 
-// Server 1 is restarted again and again. Each time server 2 elects it, but takes no entry.
+// Server 1 is restarted again and again. Each time, server 2 votes for it, but stores none of its entries.
 func TestLeadersThatComeAndGoWithoutACommitLeaveRoomForTheNextTerm(t *testing.T) {
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 4096 })
 	tc.server(3).crash()
@@ -438,7 +438,7 @@ func TestALeaderStoresItsCommitIndexBeforeItDropsATermRun(t *testing.T) {
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 2 * raft.MaxTermRuns })
 	s := tc.server(1)
 	s.receiveTerms(term, term)
-	s.slow = true // so that the campaign stores a lower one
+	s.slow = true // The disk is slow, so that the campaign stores a lower commit index.
 	s.receiveAppend(2, term, term, term, last, commands(last, term, "")...)
 	s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: term})
 	s.persist()
@@ -452,7 +452,7 @@ func TestMoreLeadersWithoutACommitThanTermRunsDoNotEndACluster(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		voters  int
-		leaders []raft.ID // in turns
+		leaders []raft.ID // the servers that take turns to lead
 		end     func(*server)
 	}{
 		{"the leader steps down for lack of a quorum", 3, []raft.ID{1}, func(s *server) { s.tc.advance(timeout + heartbeat) }},

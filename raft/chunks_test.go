@@ -32,7 +32,7 @@ func TestASnapshotThatReplacesTheOneBeingSentIsSentFromItsStart(t *testing.T) {
 	tc.deliverWhere(cutOff(3))
 	leader.fewBytes = true
 	leader.snapshotAt(index)
-	leader.driver.Transfer(memberOf(3)) // which does not wait for a heartbeat
+	leader.driver.Transfer(memberOf(3)) // A transfer sends entries or chunks without waiting for a heartbeat.
 	chunk := leader.reply(raft.SnapshotChunk)
 	tc.check(chunk.Index == index && chunk.Offset == 0, "it sends %s", chunk)
 }
@@ -199,7 +199,7 @@ func (b *bareNode) persist() {
 }
 
 func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsStillNeeded(t *testing.T) {
-	const term, receiving = 1000, 99 // a field
+	const term, receiving = 1000, 99 // receiving is the number of a field in Node.Fields.
 	p := wholeSnapshot()
 	p.Term = term
 	entries := func(b *bareNode, last raft.Index, previous, of raft.Term) {
@@ -211,7 +211,7 @@ func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsStillNeeded(t
 	}
 	nothing := func(*bareNode) {}
 	for name, c := range map[string]struct {
-		before, after func(*bareNode) // the chunk and the entries
+		before, after func(*bareNode) // these run before and after the chunk and the entries arrive
 		want          raft.WriteKind
 	}{
 		"nothing else happens":        {nothing, nothing, raft.WriteInstallKeepLog},
@@ -383,7 +383,7 @@ func TestAPeerThatOnlyAsksForChunksIsInContact(t *testing.T) {
 }
 
 func TestARestartDoesNotReadConfigurationsThatItsSnapshotCovers(t *testing.T) {
-	const previousConfiguration = 25 // a field
+	const previousConfiguration = 25 // This is the number of a field in Node.Fields.
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	last := leader.change(configurationOf(2)) + 1

@@ -19,13 +19,13 @@ func (c *laggingClock) Now() raft.Instant { return c.tc.now - c.behind }
 // The core does not detect a clock that goes back: the server's timers stand still. The
 // other servers continue, and it still handles their messages.
 func TestAClockThatGoesBackOnOneServerLosesNoCommandAndServesNoStaleLinearizableRead(t *testing.T) {
-	const period = 1 << 32 * millisecond // of a 32-bit counter of milliseconds
+	const period = 1 << 32 * millisecond // A 32-bit counter of milliseconds wraps after this time.
 	for _, c := range []struct {
 		name   string
 		id     raft.ID
 		behind raft.Instant
-		cut    []raft.ID // isolated when the clock goes back
-		leader raft.ID   // afterwards
+		cut    []raft.ID // the servers that are isolated when the clock goes back
+		leader raft.ID   // the leader afterwards
 	}{
 		{"a follower's counter wraps", 3, period, nil, 1},
 		{"the leader's counter wraps", 1, period, nil, 2},

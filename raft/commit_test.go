@@ -49,7 +49,7 @@ func TestTheCommitIndexNeverFalls(t *testing.T) {
 	tc.check(s.node().Commit() == commit, "a heartbeat that comes late should not take commit back")
 }
 
-// §10.2.1: a leader may commit what it has not yet written itself.
+// §10.2.1: a leader may commit an entry before its own copy is durable.
 func TestAQuorumWithoutTheLeadersOwnDiskCommits(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -72,7 +72,7 @@ func TestAProposalIsCommittedWhenItsTermIsAtItsIndex(t *testing.T) {
 	}
 }
 
-// §3.6: that an entry was removed from one log decides nothing.
+// §3.6: an entry that was removed from one log may still be committed from another log.
 func TestAProposalIsSupersededOnlyWhenAnotherEntryIsCommittedInItsPlace(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -109,7 +109,7 @@ func TestARefusedProposalIsNeverCommitted(t *testing.T) {
 	}
 }
 
-// Backpressure on uncommitted bytes, with an honest counter.
+// The leader refuses proposals at the limit on uncommitted bytes, and must count those bytes correctly.
 func TestALeaderRefusesProposalsBeyondItsUncommittedBytes(t *testing.T) {
 	tc := newTestCluster(t, 3, func(l *testCluster) {
 		l.settings.MaxMessageBytes, l.settings.MaxInflightBytes, l.settings.MaxUncommittedBytes = 10, 10, 30
@@ -139,7 +139,7 @@ func TestOnlyALeaderTakesProposals(t *testing.T) {
 	tc.check(refusal.Code == raft.TooLarge, "got %v", refusal)
 }
 
-// What a new leader finds in its log, before or after a restart, counts as well.
+// The uncommitted entries that a new leader finds in its log count towards the limit, with or without a restart.
 func TestALeaderCountsTheUncommittedBytesThatItInherits(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
 		tc := newTestCluster(t, 3, func(l *testCluster) {

@@ -74,7 +74,7 @@ func TestADamagedEntryThatNoLivePeerHasIsKeptUntilTheDeadServersReturn(t *testin
 		voters          int
 		dead            []raft.ID
 		holder          raft.ID
-		stored, restart bool // the dead servers have the entry; the holder restarts
+		stored, restart bool // stored: the dead servers have the entry; restart: the server with the damaged entry restarts
 	}{
 		{"two of five are dead", 5, []raft.ID{4, 5}, 1, false, true},
 		{"the leader finds the damage while it runs", 3, []raft.ID{3}, 1, false, false},
@@ -112,7 +112,7 @@ func TestAnAppliedEntryThatIsDamagedCostsNoWritesAndNoSnapshotTransfer(t *testin
 		name            string
 		voters          int
 		dead, compacted []raft.ID
-		damaged         []raft.Index // by server
+		damaged         []raft.Index // the index of the damaged entry on each server
 	}{
 		{"on one follower of a quorum of five", 5, []raft.ID{4, 5}, []raft.ID{1, 2}, []raft.Index{0, 0, 3}},
 		{"on both followers at different indexes", 3, nil, []raft.ID{1}, []raft.Index{0, 2, 4}},
@@ -148,7 +148,7 @@ func TestALeaderFetchesDamagedEntriesWithoutAnElection(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		voters  int
-		damaged []raft.Index // one after the other
+		damaged []raft.Index // the entries that are damaged, one after the other
 	}{
 		{"its no-op among seven voters", 7, []raft.Index{1}},
 		{"its last entry from the only follower", 2, []raft.Index{6}},

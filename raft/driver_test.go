@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// §3.8: nothing can be said of what a failed storage holds.
+// §3.8: after a failure, the node cannot know what its storage holds, so it must promise nothing.
 func TestANodeWhoseStorageFailsSendsNothingMoreAndStops(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -52,7 +52,7 @@ func TestAReadErrorDoesNotSendTheMachineBackToAnOlderSnapshot(t *testing.T) {
 	tc.check(count == 0 && snapshot == nil, "Next returns %d entries and the snapshot %+v", count, snapshot)
 }
 
-// A sync that is tried again may succeed although the first one has lost the data.
+// A sync that is retried may succeed, although the failed sync has lost the data.
 func TestAFailureThatIsReportedOnlyOnceStopsTheNode(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -61,8 +61,8 @@ func TestAFailureThatIsReportedOnlyOnceStopsTheNode(t *testing.T) {
 	tc.check(s.node().Stopped() == raft.StorageFailed && len(s.machine) == 0, "it is %v, and has applied %q", s.node().Role(), s.machine)
 }
 
-// Where too many messages wait for the disk, an acknowledgement says what those
-// before it say, so that the newest is worth most.
+// If too many messages wait for the disk, the driver keeps the newest acknowledgements, because they imply the older
+// acknowledgements.
 func TestTheNewestAcknowledgementsAreHeldWhenTheDiskIsSlow(t *testing.T) {
 	const many = 200 // more than a driver holds
 	tc := newTestCluster(t, 3)
@@ -88,7 +88,7 @@ func TestAServerThatIsRestartedAfterAFailureSendsMessagesAtOnce(t *testing.T) {
 	s.reply(raft.PreVoteReply)
 }
 
-// The simplest transport within one process.
+// The simplest transport within one process calls the peer's Receive from Send.
 func TestATransportMayCallThePeerWhileItSends(t *testing.T) {
 	if raft.MaxMembers < 16 {
 		t.Skip("a board has one server")
@@ -131,7 +131,7 @@ func TestAProposalKeepsItsTermThoughTheLeaderIsDeposedWhileItSends(t *testing.T)
 	tc.check(refusal.Code == raft.OK && term == oldTerm, "the proposal of term %d is reported with term %d and %v", oldTerm, term, refusal)
 }
 
-// A transport whose queue is full delivers older messages before it copies the new one.
+// A transport whose queue is full delivers older messages before it copies the new message.
 func TestAMessageKeepsItsPayloadThoughItsSenderReceivesWhileItSends(t *testing.T) {
 	if raft.MaxMembers < 16 {
 		t.Skip("a board has one server")
@@ -201,7 +201,7 @@ func TestOnABoardAReceiveInsideSendStopsTheProgram(t *testing.T) {
 	leader.tryPropose("x")
 }
 
-// With asynchronous storage, the message that is being sent is still in the queue of held ones.
+// With asynchronous storage, the message that is being sent is still in the queue of held messages.
 func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
 	if raft.MaxMembers < 16 {
 		t.Skip("a board has one server")
@@ -211,7 +211,7 @@ func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
 	tc.advance(timeout)
 	s.slow = true
 	tc.deliver(kind(raft.PreVote))
-	tc.deliver(kind(raft.PreVoteReply)) // a candidate, whose requests wait for its disk
+	tc.deliver(kind(raft.PreVoteReply)) // The server becomes a candidate, whose requests wait for its disk.
 	requests := map[raft.ID]int{}
 	tc.sent = func(p *packet) {
 		if p.Kind == raft.Vote {

@@ -8,7 +8,8 @@ import (
 
 const earlierTimeout = 20 * timeout
 
-// newClusterWithEarlierLease has the leader 1, whose followers have just restarted with a shorter timeout.
+// newClusterWithEarlierLease returns a cluster that server 1 leads, and whose followers have just restarted with a
+// shorter election timeout.
 func newClusterWithEarlierLease(t *testing.T) *testCluster {
 	t.Helper()
 	tc := newClusterLedBy(t, 3, 1)

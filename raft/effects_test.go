@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Stepped checks what holds for the effects of each step, in every test that has a cluster.
+// Stepped checks the invariants of a step's effects. It runs after each step, in every test that has a cluster.
 func (s *server) Stepped(_ raft.Instant, in *raft.Input, out *raft.Effects) {
 	n, messages := s.node(), out.Messages[:out.Count]
 	if n.Role() == raft.Stopped && len(messages) > 0 {

@@ -145,7 +145,7 @@ func TestAPreVoteThatWasGrantedForAnEarlierTermCountsForNothing(t *testing.T) {
 func TestADeniedPreVoteOfTermZeroDoesNotStopTheNode(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.advance(timeout - millisecond)
-	tc.server(2).restart() // begins its quiet time anew, and still is in term 0
+	tc.server(2).restart() // The restart begins a new wait before the server votes. The server is still in term 0.
 	tc.run(2 * timeout)
 	for _, s := range tc.servers {
 		tc.check(s.node().Stopped() == raft.OK, "server %d has stopped", s.member.ID)
@@ -172,7 +172,7 @@ func TestAServerThatHearsFromALeaderDeniesItsVote(t *testing.T) {
 	tc.check(!s.reply(raft.VoteReply).Reject, "and a vote")
 }
 
-// §6.4.1: it may have supported a lease that it has forgotten.
+// §6.4.1: the server may have forgotten that it supported a lease.
 func TestARestartedServerGrantsNoVoteForOneElectionTimeout(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -225,7 +225,7 @@ func TestALeaderThatHearsOfAHigherTermStepsDown(t *testing.T) {
 func TestADeposedLeaderLearnsTheNewTermAndFollows(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	old := tc.elect(1)
-	tc.runWhere(3*timeout, cutOff(1)) // it may lead on for a while, for all it knows
+	tc.runWhere(3*timeout, cutOff(1)) // The old leader does not know that it has been replaced.
 	tc.inFlight = nil
 	for _, claim := range []raft.MessageKind{raft.Append, raft.Heartbeat} {
 		voter := tc.server(3)
@@ -261,7 +261,7 @@ func TestASecondLeaderInATermIsRefusedAndTheServerStops(t *testing.T) {
 	tc.check(refusal.Code == raft.HasStopped, "got %v", refusal)
 }
 
-// The messages of another cluster mean nothing, whatever their term.
+// A message from another cluster must have no effect, however high its term is.
 func TestMessagesOfAnotherClusterOrIncarnationAreRefusedWithoutRaisingTheTerm(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
@@ -282,9 +282,8 @@ func TestMessagesOfAnotherClusterOrIncarnationAreRefusedWithoutRaisingTheTerm(t 
 	}
 }
 
-// A server whose configuration is old may know a member by an earlier life only.
-// It must follow the member's new life all the same, or it would never learn of
-// it (§4.1: requests are judged without consulting the configuration).
+// A server with an old configuration may know only an earlier incarnation of its leader. It must follow the new
+// incarnation anyway, or it would never receive the configuration that names that incarnation (§4.1).
 func TestAServerFollowsALeaderWhoseIncarnationItDoesNotKnow(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
@@ -292,7 +291,7 @@ func TestAServerFollowsALeaderWhoseIncarnationItDoesNotKnow(t *testing.T) {
 	second := raft.Member{ID: 2, Incarnation: 2}
 	refusal := s.receive(raft.Message{Kind: raft.Heartbeat, From: second, Term: 9})
 	tc.check(refusal.Code == raft.OK, "got %v", refusal.Code)
-	tc.check(s.node().Term() == 9 && s.node().Leader() == second, "it should follow the new life")
+	tc.check(s.node().Term() == 9 && s.node().Leader() == second, "it should follow the new incarnation")
 }
 
 // A node without room for a no-op could commit nothing as a leader.
@@ -312,9 +311,8 @@ func TestAServerThatCouldNotLeadDoesNotCampaign(t *testing.T) {
 	}
 }
 
-// §3.8: a leader's entries are sent before they are durable, so its term must be.
-// Here votes come that no server can have given yet, but the one who counts them
-// cannot know.
+// §3.8: a leader sends entries before they are durable, so its term must be durable first. In this test, votes arrive
+// that no server can have given yet, but the candidate cannot know that.
 func TestACandidateLeadsOnlyWhenItsTermIsDurable(t *testing.T) {
 	tc, s := slowCandidate(t)
 	for _, id := range []raft.ID{2, 3} {
@@ -326,7 +324,7 @@ func TestACandidateLeadsOnlyWhenItsTermIsDurable(t *testing.T) {
 	tc.check(s.node().Role() == raft.Leader, "then they should count")
 }
 
-// As where all servers seed their random numbers alike (§3.4).
+// This happens if all servers seed their random number generators alike (§3.4).
 func TestServersThatAlwaysDrawTheSameJitterElectALeaderInTheEnd(t *testing.T) {
 	tc := newTestCluster(t, 5)
 	for _, s := range tc.servers {

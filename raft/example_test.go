@@ -8,18 +8,18 @@ import (
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// A cluster of one is founded, elects itself, and commits a command for its state machine.
+// This example bootstraps a cluster of one server, which elects itself and commits a command for its state machine.
 func Example() {
-	var store memory.Blocks // for tests: it calls each write durable, and loses all with the process
+	var store memory.Blocks // This store is for tests: it reports each write as durable, but loses everything when the process ends.
 	store.Format(&memory.Memory{
 		Blocks: 4, Entries: make([]memory.EntrySlot, 128), Bytes: make([]byte, 8192),
 		Configurations: make([]memory.ConfigurationSlot, 4),
 	})
 	var driver raft.Driver
 	var ports manualPorts
-	const initial = true // only when an operator creates the cluster
+	const initial = true // Set this only when an operator creates the cluster.
 	fmt.Println("start:", start(&driver, &store, &ports, initial).Code)
-	ports.now = driver.Deadline() // the election timeout
+	ports.now = driver.Deadline() // Advance the clock to the election timeout.
 	driver.Wake()
 
 	index, term, refusal := driver.Propose([]raft.Entry{{Data: []byte("hello")}})
@@ -27,7 +27,7 @@ func Example() {
 	var entries [8]raft.Entry
 	for {
 		count, snapshot := driver.Next(entries[:])
-		if snapshot != nil { // only if a server calls Compact
+		if snapshot != nil { // There is a snapshot only if a server has called Compact.
 			fmt.Println("replace the state by the store's snapshot of entry", snapshot.Index)
 			driver.Applied(snapshot.Index)
 			continue
@@ -36,7 +36,7 @@ func Example() {
 			break
 		}
 		for _, e := range entries[:count] {
-			if e.Kind == raft.Command { // the first entry of a new leader is a no-op
+			if e.Kind == raft.Command { // The first entry of a new leader is a no-op.
 				fmt.Printf("apply: %s\n", e.Data)
 			}
 		}
@@ -48,13 +48,14 @@ func Example() {
 	// apply: hello
 }
 
-// start starts a server. An empty store does not mean that there is no cluster yet: the disk may have been
-// lost, and with it votes and entries that the server had acknowledged. Bootstrapped again, or joined under
-// its old identity, it could make the cluster lose them. So it comes back as another member, with a new
-// random incarnation, and takes part once the leader has exchanged the two by [raft.Driver.Change].
+// start starts a server. An empty store does not prove that the cluster is new: the disk may have been lost, along with
+// votes and entries that the server had acknowledged. If such a server were bootstrapped again, or joined under its old
+// identity, the cluster could lose committed entries. So the server returns as another member, with a new random
+// incarnation, and takes part once the leader has replaced the old member through [raft.Driver.Change].
 func start(driver *raft.Driver, store raft.Storage, ports *manualPorts, initial bool) raft.Refusal {
 	settings := raft.Settings{
-		ElectionTimeout: 500_000_000, Heartbeat: 100_000_000, Reserve: 16, // nanoseconds, and entries
+		// The times are in nanoseconds, and the reserve is in entries.
+		ElectionTimeout: 500_000_000, Heartbeat: 100_000_000, Reserve: 16,
 		MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommittedBytes: 4096, ChunkBytes: 1024,
 	}
 	refusal := driver.Start(&settings, ports, store, ports)
@@ -62,7 +63,7 @@ func start(driver *raft.Driver, store raft.Storage, ports *manualPorts, initial 
 		return refusal
 	}
 	self := raft.Member{ID: 1, Incarnation: rand.Uint32()}
-	identity := raft.Identity{Cluster: 1234, Self: self} // all initial members get the same random number
+	identity := raft.Identity{Cluster: 1234, Self: self} // All initial members need the same random cluster ID.
 	if initial {
 		members := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
 		refusal = driver.Bootstrap(store, &identity, &members)

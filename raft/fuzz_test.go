@@ -20,7 +20,7 @@ func (d *fuzzInput) below(n int) int {
 	return int(b) % n
 }
 
-// number is mostly small, sometimes anything.
+// number returns a number that is usually small, but sometimes of any size.
 func (d *fuzzInput) number() uint64 {
 	if d.below(16) != 15 || len(d.bytes) < 8 {
 		return uint64(d.below(8))
@@ -60,7 +60,7 @@ func (d *fuzzInput) message(to raft.Member) raft.Message {
 	return m
 }
 
-// payload is one that suits the message, mostly.
+// payload returns a payload that usually matches the message.
 func (d *fuzzInput) payload(m *raft.Message) *raft.Payload {
 	payload := &raft.Payload{}
 	switch m.Kind {
@@ -102,8 +102,8 @@ func seeds(f *testing.F) {
 	}
 }
 
-// FuzzStep: no sequence of messages makes a node panic, and a step that ends in
-// Diverged writes nothing and says nothing.
+// FuzzStep checks that no sequence of messages makes a node panic, and that a step that ends in Diverged writes and
+// sends nothing.
 func FuzzStep(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, bytes []byte) {
@@ -112,7 +112,7 @@ func FuzzStep(f *testing.F) {
 		node := *tc.server(1).node()
 		var in raft.Input
 		var out raft.Effects
-		written := uint64(1) // the identity
+		written := uint64(1) // The first write stored the identity.
 		for len(d.bytes) > 0 {
 			tc.now += raft.Instant(d.below(64)) * millisecond
 			in = raft.Input{Kind: raft.Receive, Room: raft.Room{Entries: 100, Bytes: 1000, Damaged: raft.Index(d.below(2) * d.below(8))}}
@@ -153,8 +153,8 @@ func FuzzStep(f *testing.F) {
 	})
 }
 
-// FuzzDriver: the same with a driver and a store, and with the calls a
-// application makes; what is in the store can always be started from.
+// FuzzDriver is like FuzzStep, but adds a driver, a store and the calls that an application makes. It also checks that
+// a node can always be started from the store.
 func FuzzDriver(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, bytes []byte) {

@@ -62,7 +62,7 @@ func TestAServerThatRestartsAsInTheExampleAfterALostDiskElectsNoLeader(t *testin
 	}
 }
 
-// A leader knows what the server has acknowledged to it. Without such a leader the core
+// A leader can detect the loss, because it knows what the server has acknowledged. Without such a leader, the core
 // can't detect the mistake.
 func TestAWipedServerThatKeepsItsIdentityStopsAtTheLeadersNextHeartbeat(t *testing.T) {
 	for _, how := range []string{"bootstrapped", "joined"} {

@@ -30,7 +30,7 @@ func validPackets() map[raft.MessageKind]*packet {
 
 const beyondAnyLog = 1<<62 + 1
 
-// flaws each make a valid packet one that no correct peer sends.
+// Each of the flaws turns a valid packet into a packet that no correct peer sends.
 var flaws = map[raft.MessageKind]map[string]func(*packet){
 	raft.Append: {
 		"fewer entries":                func(p *packet) { p.Last++ },

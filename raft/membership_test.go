@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// addLearners has joiners added as learners, and lets them catch up.
+// addLearners adds joining servers as learners, and lets them catch up.
 func (tc *testCluster) addLearners(leader *server, ids ...raft.ID) {
 	tc.t.Helper()
 	for _, id := range ids {
@@ -16,7 +16,7 @@ func (tc *testCluster) addLearners(leader *server, ids ...raft.ID) {
 	tc.run(5 * heartbeat)
 }
 
-// §4.3: a joint configuration commits by a majority of both halves.
+// §4.3: a commit in a joint configuration needs a majority of the old voters and a majority of the new voters.
 func TestAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -46,7 +46,7 @@ func TestAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	}
 }
 
-// §4.3: elections likewise.
+// §4.3: an election in a joint configuration needs both majorities too.
 func TestACandidateInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -54,7 +54,8 @@ func TestACandidateInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	leader.change(membersOf([]raft.ID{1, 4, 5}))
 	tc.inFlight = nil
 	s := leader
-	s.receive(raft.Message{Kind: raft.AppendReply, Reject: true, From: memberOf(2), Term: 1 + 1}) // deposed
+	// The higher term deposes the leader.
+	s.receive(raft.Message{Kind: raft.AppendReply, Reject: true, From: memberOf(2), Term: 1 + 1})
 	for s.node().Role() != raft.PreCandidate {
 		tc.now += millisecond
 		s.driver.Wake()
@@ -92,8 +93,7 @@ func TestALearnerDoesNotCampaign(t *testing.T) {
 	tc.check(s.node().Role() == raft.Follower && s.node().Term() == 1, "server 4 should wait")
 }
 
-// §4.1: a configuration is in force as soon as it is in the log, and no longer
-// when its entry is removed.
+// §4.1: a configuration takes effect as soon as it is in the log, and loses effect if its entry is removed.
 func TestAConfigurationIsRolledBackWhenItsEntryIsRemoved(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -122,7 +122,7 @@ func TestTheLeaderLeavesAJointConfigurationAutomatically(t *testing.T) {
 	}
 }
 
-// The correction of §4.1 of July 2015.
+// This rule is Ongaro's July 2015 correction of §4.1.
 func TestNoChangeBeginsBeforeTheLeaderHasCommittedInItsTerm(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.winAmong(1, cutOff(3))
@@ -168,9 +168,8 @@ func TestALeaderThatRemovesItselfStepsDownOnceAQuorumKnowsOfTheCommit(t *testing
 	tc.check(found == 1, "%d of the others lead", found)
 }
 
-// §4.2.2: a server that is not part of its own latest configuration still starts
-// elections, as it may be needed until that configuration is committed: here only
-// server 1's log holds the leave. Found by the simulator (4 nodes, seed 48).
+// §4.2.2: a server that is not in its own latest configuration still starts elections, because it may be needed until
+// that configuration is committed. Here, only the log of server 1 has the entry that removes server 1.
 func TestARemovedServerMayCampaignUntilItsRemovalIsCommitted(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(1)
@@ -215,7 +214,7 @@ func TestAChangeIsRefusedWithTheReason(t *testing.T) {
 	for slot := 4; slot < raft.MaxMembers; slot++ {
 		many.Members[slot], many.Learners = memberOf(raft.ID(slot+1)), many.Learners|1<<slot
 	}
-	many.Members[0] = memberOf(99) // a stranger in the place of a voter, whose slot is not yet free
+	many.Members[0] = memberOf(99) // A new server replaces a voter, whose slot is not free yet.
 	many.Learners |= 1
 	many.Voters &^= 1
 	refuses("more members at once than slots", leader, many, raft.NoSlot, raft.MaxMembers)
@@ -244,7 +243,7 @@ func TestALearnerThatIsBehindOrSilentIsNotPromoted(t *testing.T) {
 	leader.change(voters)
 }
 
-// Nothing could be committed any more, not even the change that undoes it.
+// After such a change, nothing could be committed, not even the change that undoes it.
 func TestAChangeThatLeavesNoQuorumInContactIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		servers int
@@ -274,8 +273,8 @@ func TestAChangeThatLeavesNoQuorumInContactIsRefused(t *testing.T) {
 	}
 }
 
-// A new leader counts all others as in contact, so that it has time to reach them. A dead
-// one must not count for a change.
+// A new leader counts all peers as in contact, so that it has time to reach them. A dead peer must still not count
+// towards the quorum for a change.
 func TestANewLeaderDoesNotCountOnAVoterThatHasNotAnsweredItYet(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
@@ -302,7 +301,7 @@ func TestALeaderThatWasTooFullToLeaveAJointConfigurationLeavesItOnceItHasRoom(t 
 	}
 }
 
-// §4.1: a change is only proposed once the one before it is committed.
+// §4.1: a change is only proposed once the previous change is committed.
 func TestASecondConfigurationTellsAFollowerThatTheFirstIsCommitted(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s, c := tc.server(3), configurationOf(3)

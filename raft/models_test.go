@@ -6,8 +6,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// §4.3: any two sets that may decide share a voter, and a set decides exactly if
-// it holds more than half of each half.
+// §4.3: any two quorums share a voter. A set is a quorum exactly if it has a majority of the new voters and, in a joint
+// configuration, of the old voters.
 func TestAnyTwoQuorumsOfAConfigurationIntersect(t *testing.T) {
 	slots := rapid.Uint16Range(0, 1<<min(MaxMembers, 16)-1)
 	rapid.Check(t, func(t *rapid.T) {
@@ -42,11 +42,11 @@ func naiveQuorum(c *Configuration, set MemberSet) bool {
 	return true
 }
 
-// §3.5: the runs say of every index what a plain list of terms says.
+// §3.5: for every index, termRuns must give the same answer as a plain list of terms.
 func TestTermRunsEqualAListOfTerms(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var runs termRuns
-		terms := []Term{0} // of index base+i
+		terms := []Term{0} // terms[i] is the term of the entry at base+i.
 		base := Index(0)
 		last := func() Index { return base + Index(len(terms)-1) }
 		t.Repeat(map[string]func(*rapid.T){
@@ -120,12 +120,12 @@ func compareRuns(t *rapid.T, runs *termRuns, base Index, terms []Term) {
 	}
 }
 
-// uncommittedSizes never counts less than there is, and everything is released in time.
+// uncommittedSizes must never count fewer bytes than are uncommitted, and must release all bytes eventually.
 func TestUncommittedSizesCountAtLeastWhatIsUncommitted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var u uncommittedSizes
 		u.reset(0)
-		sizes := []uint32{0} // of the entry at each index
+		sizes := []uint32{0} // sizes[i] is the size of the entry at index i.
 		commit := Index(0)
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
@@ -164,8 +164,8 @@ func TestUncommittedSizesCountAtLeastWhatIsUncommitted(t *testing.T) {
 	})
 }
 
-// What a quorum has reached is the highest value that some quorum has, each of it
-// or more: of the old half and of the new one.
+// quorumValue must return the highest value such that the members with at least that value are a quorum, also in a
+// joint configuration.
 func TestQuorumValueIsTheHighestValueThatAQuorumHasReached(t *testing.T) {
 	slots := rapid.Uint16Range(0, 1<<min(MaxMembers, 16)-1)
 	rapid.Check(t, func(t *rapid.T) {
@@ -192,13 +192,13 @@ func TestQuorumValueIsTheHighestValueThatAQuorumHasReached(t *testing.T) {
 	})
 }
 
-// §3.8, §10.2.1: an entry is durable when the write that appended it is, and all
-// below it are; an entry of the same index that was removed says nothing of it.
+// §3.8, §10.2.1: an entry is durable once the write that appended it is durable, along with all earlier entries. The
+// write of a removed entry with the same index does not count.
 func TestTheDurableIndexNeverExceedsWhatIsOnDisk(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var w writeProgress
 		number, persisted := uint64(0), uint64(0)
-		log := []uint64{0} // of the entry at each index, the write that appended it
+		log := []uint64{0} // log[i] is the number of the write that appended entry i.
 		durable := func() Index {
 			index := 0
 			for index+1 < len(log) && log[index+1] <= persisted {
@@ -247,7 +247,7 @@ func TestTheDurableIndexNeverExceedsWhatIsOnDisk(t *testing.T) {
 func TestAnAppendTakesTheWholeBatchesThatFitAndNoneThatWereTruncated(t *testing.T) {
 	for batches := range Index(4) {
 		var u uncommittedSizes
-		for batch := range batches + 2 { // each has two entries and ten bytes
+		for batch := range batches + 2 { // Each batch has two entries and ten bytes.
 			u.add(2*batch+2, 10)
 		}
 		u.truncate(2*batches + 1)

@@ -10,7 +10,7 @@ const stallTimeout = 20 * timeout
 
 func tolerant(tc *testCluster) { tc.settings.StallTimeout = stallTimeout }
 
-// slowDown has the writes of some servers wait for a call of persist.
+// slowDown makes the writes of some servers wait for a call of persist.
 func (tc *testCluster) slowDown(ids ...raft.ID) {
 	for _, id := range ids {
 		tc.server(id).slow = true

@@ -45,8 +45,7 @@ func TestAReadWaitsForARoundBegunAfterItArrived(t *testing.T) {
 	tc.check(leader.driver.Resolve(&point) == raft.ReadReady, "the next one is good for it")
 }
 
-// §6.4: a question that a follower asked before it was restarted is no answer to
-// one it asks afterwards.
+// §6.4: the reply to a request from before a follower's restart must not answer a request from after the restart.
 func TestAReadIndexReplyFromBeforeARestartDoesNotAnswerALaterRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -58,7 +57,7 @@ func TestAReadIndexReplyFromBeforeARestartDoesNotAnswerALaterRequest(t *testing.
 		tc.deliver(kind(raft.HeartbeatReply))
 	}
 	late := tc.take(kind(raft.ReadIndexReply))
-	tc.check(len(late) == 1, "the question should be answered")
+	tc.check(len(late) == 1, "the request should be answered")
 	s.restart()
 	tc.runWhere(heartbeat, cutOff(3))
 	index, _ := leader.propose("acknowledged before the second read begins")
@@ -148,13 +147,13 @@ func TestLeasesAreRefusedWhereTheClockDoesNotCountSuspendedTime(t *testing.T) {
 	tc.check(s.driver.Start(&tc.settings, s, s, s).Code == raft.ClockUnfit, "it should not start")
 }
 
-// §6.4: the answer is the commit index at a round begun after the question came.
-// One that is owed, and not yet sent because a heartbeat came first, is older.
+// §6.4: a request must be answered from a round that began after the request arrived. A reply that is still owed,
+// because a heartbeat was sent first, comes from an earlier round.
 func TestAReadIndexRequestNeverGetsTheReplyOwedToThePreviousRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1).bare()
-	round := func(question uint64) uint64 {
-		leader.receive(raft.Message{Kind: raft.ReadIndex, From: memberOf(3), Term: 1, Round: question})
+	round := func(request uint64) uint64 {
+		leader.receive(raft.Message{Kind: raft.ReadIndex, From: memberOf(3), Term: 1, Round: request})
 		if sent := leader.sent(raft.Heartbeat); len(sent) > 0 {
 			return sent[0].Round
 		}
@@ -164,8 +163,8 @@ func TestAReadIndexRequestNeverGetsTheReplyOwedToThePreviousRequest(t *testing.T
 		leader.receive(raft.Message{Kind: raft.HeartbeatReply, From: memberOf(2), Term: 1, Round: round, Last: 1})
 	}
 	earlier := round(1)
-	tc.check(earlier > 0, "the question should begin a round")
-	leader.step(raft.Input{Kind: raft.Read}) // so that the next round begins at once
+	tc.check(earlier > 0, "the request should begin a round")
+	leader.step(raft.Input{Kind: raft.Read}) // This read makes the next round begin at once.
 	confirm(earlier)
 	later := leader.sent(raft.Heartbeat)
 	tc.check(len(later) == 2 && len(leader.sent(raft.ReadIndexReply)) == 0, "heartbeats should come before the answer")
@@ -173,20 +172,20 @@ func TestAReadIndexRequestNeverGetsTheReplyOwedToThePreviousRequest(t *testing.T
 	round(2)
 	for range 3 {
 		for _, m := range leader.sent(raft.ReadIndexReply) {
-			t.Fatalf("question %d is answered by the round before it", m.Round)
+			t.Fatalf("request %d is answered by the round before it", m.Round)
 		}
 		leader.step(raft.Input{Kind: raft.Tick})
 	}
 	confirm(later[0].Round)
-	tc.check(len(leader.sent(raft.ReadIndexReply)) == 0, "that round began before the question, too")
+	tc.check(len(leader.sent(raft.ReadIndexReply)) == 0, "that round began before the request, too")
 	last := leader.sent(raft.Heartbeat)
 	tc.check(len(last) == 2 && last[0].Round > later[0].Round, "the next should begin")
 	confirm(last[0].Round)
 	answers := leader.sent(raft.ReadIndexReply)
-	tc.check(len(answers) == 1 && answers[0].Round == 2, "and answer the question: %v", answers)
+	tc.check(len(answers) == 1 && answers[0].Round == 2, "and answer the request: %v", answers)
 }
 
-// §6.4: reads that come while a question is on its way share the next one.
+// §6.4: reads that arrive while a request is in flight share the next request.
 func TestReadsAtAFollowerShareAReadIndexRequestSentAfterTheyArrived(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
@@ -201,16 +200,16 @@ func TestReadsAtAFollowerShareAReadIndexRequestSentAfterTheyArrived(t *testing.T
 	shared := []raft.ReadPoint{s.read(raft.Linearizable), s.read(raft.Linearizable)}
 	for s.driver.Resolve(&early) == raft.ReadPending {
 		for _, p := range shared {
-			tc.check(s.driver.Resolve(&p) == raft.ReadPending, "the first question was put before the later reads arrived")
+			tc.check(s.driver.Resolve(&p) == raft.ReadPending, "the first request was sent before the later reads arrived")
 		}
-		tc.check(len(tc.inFlight) > 0, "the first question should be answered")
+		tc.check(len(tc.inFlight) > 0, "the first request should be answered")
 		tc.deliverPacket(tc.take(func(*packet) bool { return true })[0])
 	}
 	tc.run(3 * heartbeat)
 	for _, p := range shared {
-		tc.check(s.driver.Resolve(&p) == raft.ReadReady, "the second question should be answered")
+		tc.check(s.driver.Resolve(&p) == raft.ReadReady, "the second request should be answered")
 	}
-	tc.check(asked == 2, "%d questions were asked", asked)
+	tc.check(asked == 2, "%d requests were sent", asked)
 }
 
 // §6.4
@@ -252,8 +251,7 @@ func TestAReadIsLostWhenTheLeaderChanges(t *testing.T) {
 	tc.check(refusal.Code == raft.NoLeader, "a follower without a leader should refuse: got %v", refusal)
 }
 
-// A stale read is served at once. By Fresh it is known how stale it can be: by the
-// time passed since the last answered question was put.
+// A stale read is served at once. Fresh bounds its age by the time since the last answered request was started.
 func TestAStaleReadIsNoOlderThanTheLastAnsweredReadIndexRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -297,14 +295,14 @@ func TestALeaseReadNeedsTheSettingAndALeaderThatHasCommittedInItsTerm(t *testing
 	}
 }
 
-// §6.4.1, §4.3: a new leader needs both halves, so either half's promise
-// will do for one of them only.
+// §6.4.1, §4.3: during a joint configuration, a lease needs promises from a majority of the old voters and from a
+// majority of the new voters.
 func TestALeaseInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	tc := newTestCluster(t, 3, leases)
 	leader := tc.elect(1)
 	tc.addLearners(leader, 4, 5)
 	leader.change(membersOf([]raft.ID{1, 4, 5}))
-	for range 2 { // no lease is left from before, though all are in contact
+	for range 2 { // This lets any earlier lease expire, while all servers stay in contact.
 		tc.advance(timeout / 2)
 		for _, id := range []raft.ID{2, 4} {
 			leader.receive(raft.Message{Kind: raft.AppendReply, From: memberOf(id), Term: 1, Index: 1})
@@ -327,7 +325,7 @@ func TestALeaseInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	}
 }
 
-// A question put again is answered again, without another round (§6.4).
+// A repeated request is answered again, without another round (§6.4).
 func TestALostReadIndexReplyIsSentAgainWithoutAnotherRound(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -340,7 +338,7 @@ func TestALostReadIndexReplyIsSentAgainWithoutAnotherRound(t *testing.T) {
 	tc.check(reply.Round == 7 && reply.Index == leader.node().Commit(), "got %s", reply)
 }
 
-// §4.2.2: who has been removed hears no more heartbeats, by which it would ask again.
+// §4.2.2: a removed server gets no more heartbeats, so it would never repeat its request.
 func TestAReadAtAServerThatWasRemovedIsLost(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -352,14 +350,15 @@ func TestAReadAtAServerThatWasRemovedIsLost(t *testing.T) {
 	tc.check(s.driver.Resolve(&point) == raft.ReadLost, "its leader should have refused it")
 }
 
-// A voter protects a leader for as long as its own election timeout says (§6.4.1).
+// A voter protects its leader for a time that depends on the voter's own election timeout (§6.4.1).
 func TestAVoterWithAShorterElectionTimeoutDoesNotCountForALease(t *testing.T) {
 	for _, shorter := range []raft.Duration{timeout / 2, 1} {
 		leaseWithout(t, shorter)
 	}
 }
 
-// leaseWithout has voters restart whose election timeouts are shorter than the leader's.
+// leaseWithout restarts voters with election timeouts that are shorter than the leader's, and checks that they don't
+// count for a lease.
 func leaseWithout(t *testing.T, shorter raft.Duration) {
 	t.Helper()
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.settings.LeaseReads, tc.settings.MaxClockErrorPPM = true, 500 })
@@ -398,13 +397,13 @@ func TestAStaleReadNeedsNoLeader(t *testing.T) {
 	tc.check(tc.server(1).driver.Resolve(&point) == raft.ReadReady, "it waits")
 }
 
-// The voters with the shorter promise elect a second leader while the first still has its role.
+// The voters with the shorter timeout elect a second leader while the first leader still believes that it leads.
 func TestALeaderServesNoLeaseReadAfterVotersWithOtherTimeoutsHaveReplacedIt(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		voters   int
-		patient  []raft.ID // with a longer election timeout, and cut off together
-		transfer bool      // server 1 gets its role from server 3
+		patient  []raft.ID // the servers that have a longer election timeout, and are cut off together
+		transfer bool      // server 1 becomes the leader through a transfer from server 3
 	}{
 		{"two of five have the longer timeout", 5, []raft.ID{1, 2}, false},
 		{"three of seven have the longer timeout", 7, []raft.ID{1, 4, 7}, false},

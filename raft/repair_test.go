@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// damagedCluster is three servers with committed commands, of which server 3 comes
-// back from a crash without the body of entry 3, which it had not compacted.
+// damagedCluster returns three servers with committed commands. Server 3 has restarted after a crash, and its entry 3
+// is damaged.
 func damagedCluster(t *testing.T) (*testCluster, *server) {
 	t.Helper()
 	tc := newTestCluster(t, 3)
@@ -24,7 +24,7 @@ func damagedCluster(t *testing.T) (*testCluster, *server) {
 	return tc, s
 }
 
-// §3.5: entries of the same index and term are the same.
+// §3.5: entries with the same index and term are the same entry, so any peer can supply the data.
 func TestADamagedEntryIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
 	tc, s := damagedCluster(t)
 	applied := false
@@ -32,15 +32,15 @@ func TestADamagedEntryIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
 		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply })
 		applied = applied || s.applied >= 3
 	}
-	tc.check(!applied && s.applied == 2, "server 3 should apply up to the lost body and no further: %d", s.applied)
+	tc.check(!applied && s.applied == 2, "server 3 should apply up to the damaged entry and no further: %d", s.applied)
 	tc.check(s.node().Commit() == 4, "it should follow all the same")
 	tc.server(1).propose("d")
 	tc.run(3 * timeout)
-	tc.check(s.repaired == "b", "the body %q was put back", s.repaired)
+	tc.check(s.repaired == "b", "the entry was repaired with %q", s.repaired)
 	tc.check(slices.Equal(s.machine, []string{"a", "b", "c", "d"}), "it applied %q", s.machine)
 }
 
-// In a large cluster the one that has the body must not be the one that is hardly asked.
+// In a large cluster, a repair would take too long if the only peer that has the entry were rarely asked.
 func TestEveryPeerIsEquallyLikelyToBeAskedForADamagedEntry(t *testing.T) {
 	tc := newTestCluster(t, 5)
 	tc.elect(1).propose("a")
@@ -55,7 +55,7 @@ func TestEveryPeerIsEquallyLikelyToBeAskedForADamagedEntry(t *testing.T) {
 			asked = append(asked, p.To.ID)
 		}
 	}
-	for len(asked) < 8 { // with as many draws
+	for len(asked) < 8 { // The last four draws have consecutive jitter, so they must reach all four peers.
 		s.jitter++
 		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply })
 	}
@@ -73,17 +73,17 @@ func TestADamagedEntryIsFetchedWithoutALeader(t *testing.T) {
 			asked = append(asked, p.To.ID)
 		}
 	}
-	for range 40 { // the random choice is the test's to make
+	for range 40 { // The test controls the random choice of the peer.
 		s.jitter = (s.jitter + 1) % 2
 		tc.runWhere(timeout/2, func(p *packet) bool {
 			return p.Kind == raft.FetchEntry || p.Kind == raft.FetchEntryReply
 		})
 	}
 	tc.check(slices.Contains(asked, 1) && slices.Contains(asked, 2), "it should ask all others: %v", asked)
-	tc.check(s.damaged == 0 && s.repaired == "b", "server 2 has the body")
+	tc.check(s.damaged == 0 && s.repaired == "b", "server 2 has the entry")
 }
 
-// A server that has the entry at that index, but of another term, has another entry.
+// An entry with the same index but another term is a different entry.
 func TestAnEntryOfAnotherTermIsNeitherSentNorAcceptedAsARepair(t *testing.T) {
 	tc, s := damagedCluster(t)
 	tc.inFlight = nil
@@ -94,11 +94,11 @@ func TestAnEntryOfAnotherTermIsNeitherSentNorAcceptedAsARepair(t *testing.T) {
 		entries: commands(3, 2, "x"),
 	}
 	tc.deliverTo(s, p)
-	tc.check(s.damaged == 3 && s.node().Role() != raft.Stopped, "the body should still be lost")
+	tc.check(s.damaged == 3 && s.node().Role() != raft.Stopped, "the entry should still be damaged")
 }
 
-// The leader's snapshot replaces an entry that no server has. The log stays: what
-// follows may have been acknowledged.
+// The leader's snapshot replaces an entry that no server has any more. The rest of the log must stay, because the later
+// entries may have been acknowledged.
 func TestASnapshotRepairsADamagedEntryThatThePeersHaveCompacted(t *testing.T) {
 	tc, s := damagedCluster(t)
 	for _, id := range []raft.ID{1, 2} {
@@ -114,7 +114,7 @@ func TestASnapshotRepairsADamagedEntryThatThePeersHaveCompacted(t *testing.T) {
 		}
 	}
 	tc.run(6 * timeout)
-	tc.check(s.damaged == 0, "the snapshot should stand for the lost body")
+	tc.check(s.damaged == 0, "the snapshot should replace the damaged entry")
 	tc.check(last == 5 && shortest == last, "the log should not have become shorter than %d: %d", last, shortest)
 	tc.check(slices.Equal(s.machine, []string{"a,b,c", "d"}), "it applied %q", s.machine)
 	s.restart()
@@ -135,7 +135,7 @@ func TestALeaderThatCannotRepairADamagedEntryTransfersLeadership(t *testing.T) {
 	tc.check(leader.node().Role() != raft.Leader, "server 1 should have handed over")
 }
 
-// A peer that was built with larger capacities is no reason to stop.
+// A peer may have been built with larger capacities, which is no reason to stop.
 func TestAnAppendOfMoreEntriesThanABatchIsRefusedAndDoesNotStopTheNode(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(2)
@@ -144,7 +144,8 @@ func TestAnAppendOfMoreEntriesThanABatchIsRefusedAndDoesNotStopTheNode(t *testin
 	tc.check(s.node().Role() == raft.Follower && s.node().Term() == 0, "it should go on as if nothing had come")
 }
 
-// §5, §3.5: terms never fall along a log, nor from what is committed to a snapshot.
+// §5, §3.5: terms never decrease along a log, so a snapshot beyond the commit index cannot have a lower term than the
+// committed entries.
 func TestASnapshotOfAnEarlierTermThanWhatIsCommittedStopsTheNode(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	chunk := *tc.take(kind(raft.SnapshotChunk, 3))[0]
@@ -158,7 +159,7 @@ func TestASnapshotOfAnEarlierTermThanWhatIsCommittedStopsTheNode(t *testing.T) {
 	tc.check(refusal.Code == raft.Diverged, "got %v", refusal)
 }
 
-// An entry counts for a quorum only where its bytes are.
+// A copy of an entry counts towards a quorum only if its data can be read.
 func TestADamagedEntryDoesNotCountForACommitUntilItIsRepaired(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -167,15 +168,15 @@ func TestADamagedEntryDoesNotCountForACommitUntilItIsRepaired(t *testing.T) {
 	leader.propose("a")
 	leader.propose("b")
 	tc.deliver(kind(raft.Append, 3))
-	tc.inFlight = nil // so the acknowledgements are lost
+	tc.inFlight = nil // The acknowledgements are lost.
 	s.crash()
 	s.damaged = 2
 	tc.start(s)
 	tc.runWhere(3*heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply && cutOff(2)(p) })
 	tc.check(leader.node().Commit() == 1, "entry 2 is on server 1 only, and must not be committed")
-	s.jitter = 0 // by which server 1 is the one that is asked
+	s.jitter = 0 // With this jitter, the server asks server 1.
 	tc.runWhere(6*heartbeat, cutOff(2))
-	tc.check(s.damaged == 0 && leader.node().Commit() == 3, "with the body back both entries should be committed")
+	tc.check(s.damaged == 0 && leader.node().Commit() == 3, "after the repair, both entries should be committed")
 }
 
 func TestADamagedEntryThatTheServersOwnSnapshotCoversIsCompacted(t *testing.T) {
@@ -203,8 +204,7 @@ func TestADamagedEntryThatTheServersOwnSnapshotCoversIsCompacted(t *testing.T) {
 	tc.check(s.damaged == 0 && chunks == 0, "its own snapshot stands for entry 4; %d chunks were sent", chunks)
 }
 
-// What the leader sends again and is there already is not written again, but the
-// bytes may be gone meanwhile.
+// An entry that the leader sends again is not written again, although its stored data may have been lost meanwhile.
 func TestARepeatedAppendIsNotAcknowledgedBeyondADamagedEntry(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -215,20 +215,20 @@ func TestARepeatedAppendIsNotAcknowledgedBeyondADamagedEntry(t *testing.T) {
 	for _, p := range again {
 		tc.deliverTo(s, p)
 	}
-	tc.take(kind(raft.AppendReply, 1)) // lost
+	tc.take(kind(raft.AppendReply, 1)) // The acknowledgements are lost.
 	s.damaged = 2
 	for _, p := range again {
 		tc.deliverTo(s, p)
 	}
 	for _, p := range tc.take(kind(raft.AppendReply, 1)) {
-		tc.check(!p.Reject && p.Index <= 1, "server 3 acknowledges entry %d, but has lost the body of 2", p.Index)
+		tc.check(!p.Reject && p.Index <= 1, "server 3 acknowledges entry %d, although entry 2 is damaged", p.Index)
 	}
 	s.damaged = 0
 	for _, p := range again {
 		tc.deliverTo(s, p)
 	}
 	tc.deliver(kind(raft.AppendReply, 1))
-	tc.check(leader.node().Match(2) == 3, "with the body back it should: %d", leader.node().Match(2))
+	tc.check(leader.node().Match(2) == 3, "after the repair, it should: %d", leader.node().Match(2))
 }
 
 func TestALeaderDoesNotCountItsOwnDamagedEntryForACommit(t *testing.T) {
@@ -240,17 +240,16 @@ func TestALeaderDoesNotCountItsOwnDamagedEntryForACommit(t *testing.T) {
 	tc.deliver(kind(raft.AppendReply, 1))
 	tc.check(leader.node().Commit() == 1, "entry 2 is on server 2 only, and must not be committed")
 	tc.runWhere(timeout/2, cutOff(3))
-	tc.check(leader.damaged == 0 && leader.node().Commit() >= 2, "with the body fetched from server 2 it should be: %d", leader.node().Commit())
+	tc.check(leader.damaged == 0 && leader.node().Commit() >= 2, "with the entry fetched from server 2 it should be: %d", leader.node().Commit())
 }
 
-// A leader that can't send an entry that no other server has would hold up the cluster for
-// ever.
+// A leader that can't read an entry, of which no other server has a copy, would block the cluster for ever.
 func TestALeaderWithADamagedEntryStepsDownIfItsTransferFails(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.run(heartbeat)
 	leader.propose("a")
-	tc.inFlight = nil // so no other server has it
+	tc.inFlight = nil // No other server gets the entry.
 	leader.damaged = leader.node().Last()
 	tc.run(6 * timeout)
 	tc.check(leader.node().Role() == raft.Follower, "server 1 should have stepped down")
@@ -263,7 +262,7 @@ func TestALeaderWithADamagedEntryStepsDownIfItsTransferFails(t *testing.T) {
 	tc.check(false, "another server should lead")
 }
 
-// A body comes within a round trip, an election takes longer.
+// Fetching the entry takes one round trip, whereas an election takes longer.
 func TestALeaderWithADamagedEntryStaysLeaderIfAPeerHasTheEntry(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -272,18 +271,18 @@ func TestALeaderWithADamagedEntryStaysLeaderIfAPeerHasTheEntry(t *testing.T) {
 	term := leader.node().Term()
 	leader.damaged = 2
 	tc.run(3 * timeout)
-	tc.check(leader.damaged == 0 && leader.repaired == "a", "server 2 or 3 has the body")
+	tc.check(leader.damaged == 0 && leader.repaired == "a", "server 2 or 3 has the entry")
 	tc.check(leader.node().Role() == raft.Leader && leader.node().Term() == term, "server 1 should go on leading")
 }
 
-// Server 3 is dead. Server 1 has the longest log and lacks a body that server 2 has
-// compacted. Only a leader sends snapshots, and only server 1 can win.
+// Server 3 is dead. Server 1 has the longest log, with a damaged entry that server 2 has compacted. Only a leader sends
+// snapshots, and only server 1 can win.
 func TestTheServerWithTheLongestLogLeadsDespiteADamagedEntryThatItsPeersHaveCompacted(t *testing.T) {
-	t.Run("known at the start", func(t *testing.T) { testLostBodyCompactedElsewhere(t, false) })
-	t.Run("found while it asks for pre-votes", func(t *testing.T) { testLostBodyCompactedElsewhere(t, true) })
+	t.Run("known at the start", func(t *testing.T) { testDamagedEntryCompactedElsewhere(t, false) })
+	t.Run("found while it asks for pre-votes", func(t *testing.T) { testDamagedEntryCompactedElsewhere(t, true) })
 }
 
-func testLostBodyCompactedElsewhere(t *testing.T, late bool) {
+func testDamagedEntryCompactedElsewhere(t *testing.T, late bool) {
 	t.Helper()
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -308,13 +307,13 @@ func testLostBodyCompactedElsewhere(t *testing.T, late bool) {
 		leader.damaged = 5
 	}
 	tc.run(20 * timeout)
-	tc.check(leader.damaged == 0, "server 2's snapshot should stand for the lost body")
+	tc.check(leader.damaged == 0, "server 2's snapshot should replace the damaged entry")
 	tc.check(two.node().Role() == raft.Leader && two.node().Commit() == two.node().Last(), "server 2 should lead")
 	tc.check(two.node().Term() <= 4, "the term should not grow without end: %d", two.node().Term())
 }
 
-// Server 3 is dead, so that every commit needs server 2, which lacks the body of an old entry
-// that the leader has compacted. A snapshot of its own stands for it: nothing need be sent.
+// Server 3 is dead, so every commit needs server 2, which has an old damaged entry that the leader has compacted.
+// Server 2 replaces the entry with a snapshot of its own, so the leader need not send a snapshot.
 func TestAServerReplacesADamagedEntryThatItHasAppliedWithItsOwnSnapshot(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)

@@ -20,8 +20,8 @@ func TestACommittedEntryIsAppliedByAll(t *testing.T) {
 	}
 }
 
-// §3.5: "If an existing entry conflicts with a new one (same index but different
-// terms), delete the existing entry and all that follow it": and only then.
+// §3.5: "If an existing entry conflicts with a new one (same index but different terms), delete the existing entry and
+// all that follow it". Nothing else may truncate the log.
 func TestEntriesAreRemovedOnlyWhereTheyConflict(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -77,8 +77,7 @@ func TestALeaderBacksUpOverWholeConflictingTerms(t *testing.T) {
 	tc.check(rejections <= 3, "it took %d rejections to go back over 30 entries of 6 terms", rejections)
 }
 
-// §3.5, p. 22: the match index comes from what the Append held, not from what
-// the follower has beside it.
+// §3.5, p. 22: the match index covers only the entries of the Append, and not any later entries that the follower has.
 func TestAFollowerAcknowledgesNoEntriesBeyondThoseOfTheAppend(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -91,7 +90,7 @@ func TestAFollowerAcknowledgesNoEntriesBeyondThoseOfTheAppend(t *testing.T) {
 	tc.check(s.node().Commit() <= 2, "and commits nothing beyond what agrees")
 }
 
-// §3.5: the same with the leader's eyes.
+// §3.5: this is the situation of the previous test, as the leader sees it.
 func TestALeaderReplacesAFollowersEntriesFromAnOlderLeaderInsteadOfCommittingThem(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -123,7 +122,7 @@ func TestAFollowerAcknowledgesEntriesOnlyWhenTheyAreDurable(t *testing.T) {
 	tc.check(s.reply(raft.AppendReply).Index == s.node().Last(), "then it should")
 }
 
-// The ABA race: same index, other term.
+// While the write of an entry is pending, an entry with the same index and another term replaces it.
 func TestTheCompletionOfAnOlderWriteDoesNotMakeANewerEntryDurable(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
@@ -138,7 +137,7 @@ func TestTheCompletionOfAnOlderWriteDoesNotMakeANewerEntryDurable(t *testing.T) 
 	}
 	s.driver.Wake()
 	tc.check(s.node().Durable() == 0, "of the present log nothing is durable")
-	for _, p := range s.replies(raft.AppendReply) { // true of the log as it was in term 1
+	for _, p := range s.replies(raft.AppendReply) { // These replies were true of the log as it was in term 1.
 		tc.check(p.Term == 1, "%s leaves too early", p)
 	}
 	s.persist()
@@ -212,7 +211,7 @@ func TestALeaderBoundsWhatIsInFlight(t *testing.T) {
 	tc.check(bytes == 20, "%d bytes are in flight, want 20", bytes)
 }
 
-// Duplicated and stale acknowledgements.
+// Duplicated or delayed acknowledgements must not undo the leader's progress.
 func TestAnOldAcknowledgementMovesNothingBack(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -266,7 +265,7 @@ func TestAFollowerWithoutRoomAnswersFullAndIsSentNoMoreUntilItHasRoom(t *testing
 	tc.check(len(s.machine) == 1, "with room it should catch up")
 }
 
-// A leader whose own disk hangs hands over.
+// A leader whose own disk hangs transfers its leadership.
 func TestALeaderWhoseDiskHangsHandsOver(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -276,8 +275,8 @@ func TestALeaderWhoseDiskHangsHandsOver(t *testing.T) {
 	tc.check(leader.node().Leader() != memberOf(1), "another server should lead")
 }
 
-// §3.5, Log Matching: who has an entry of the leader's term as its last has the
-// leader's log up to there, so the answer to a heartbeat can acknowledge.
+// §3.5, Log Matching: if a follower's last entry is from the leader's term, its log matches the leader's up to that
+// entry. A heartbeat reply can then serve as an acknowledgement.
 func TestAHeartbeatReplyAcknowledgesDurableEntriesIfTheLogIsAPrefixOfTheLeaders(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -317,7 +316,7 @@ func TestEntriesThatWaitForAFollowersDiskAreNotSentAgain(t *testing.T) {
 	tc.check(leader.node().Match(2) == leader.node().Last(), "it should be acknowledged in the end")
 }
 
-// A duplicate is no news: what it is taken for must not start anything.
+// A duplicated rejection carries no new information, so it must not start a new attempt.
 func TestALateRejectionDoesNotInterruptALaterAttempt(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -339,7 +338,7 @@ func TestALateRejectionDoesNotInterruptALaterAttempt(t *testing.T) {
 	tc.check(len(tc.inFlight) == before, "a late rejection set off %v", tc.inFlight[before:])
 }
 
-// Reads begin rounds of their own, which are no reason not to look after the disk.
+// Reads begin heartbeat rounds of their own. Those rounds must not postpone the leader's periodic check of its disk.
 func TestReadsDoNotKeepALeaderFromNoticingThatItsDiskHangs(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
@@ -352,7 +351,7 @@ func TestReadsDoNotKeepALeaderFromNoticingThatItsDiskHangs(t *testing.T) {
 	tc.check(leader.node().Role() != raft.Leader, "server 1 should have handed over")
 }
 
-// Nothing that is refused for this reason may have changed what is stored.
+// Input that stops a node with Diverged must not change the storage.
 func TestInputThatNoCorrectPeerCanSendStopsTheServerWithNothingWritten(t *testing.T) {
 	bad := configurationOf(3)
 	bad.Voters = 0
@@ -424,8 +423,8 @@ func TestInputThatNoCorrectPeerCanSendStopsTheServerWithNothingWritten(t *testin
 	}
 }
 
-// What arrived there but was lost in a crash is sent again, although the follower
-// had told that it had it.
+// A follower can report entries that are not durable yet. If it then loses them in a crash, the leader must send them
+// again.
 func TestEntriesThatAFollowerReportedButLostInACrashAreSentAgain(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.winAmong(1, func(*packet) bool { return true })
@@ -454,7 +453,7 @@ func TestEntriesAboveALoweredMessageLimitAreStillSent(t *testing.T) {
 		},
 		"to repair a damaged entry": func(tc *testCluster) *server {
 			s := tc.server(2)
-			s.damaged, s.jitter = 3, 0 // it asks server 1
+			s.damaged, s.jitter = 3, 0 // With this jitter, the server asks server 1.
 			s.restart()
 			tc.run(3 * timeout)
 			tc.check(s.repaired == large, "it has got %d bytes", len(s.repaired))

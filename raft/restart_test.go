@@ -118,7 +118,7 @@ func TestAVoteForANonMemberSurvivesARestartOnEitherStore(t *testing.T) {
 	})
 }
 
-// §3.8: who forgot its vote must not vote again.
+// §3.8: a server that has forgotten its vote must not vote again.
 func TestAServerWhoseStoreWasWipedDoesNotVote(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
@@ -142,8 +142,8 @@ func TestAServerWhoseStoreWasWipedDoesNotVote(t *testing.T) {
 	tc.check(s.node().Term() == 0 && s.node().Role() == raft.Follower, "server 3 should neither vote nor campaign")
 }
 
-// A running node forgets committed runs of terms, and a restart must be able to.
-// Found in review: after MaxTermRuns elections without a snapshot no server started.
+// A running node drops committed term runs, and a restart must be able to drop them too. Otherwise no server could
+// start after MaxTermRuns elections without a snapshot.
 func TestManyElectionsDoNotPreventARestart(t *testing.T) {
 	tc := newTestCluster(t, 3, func(l *testCluster) { l.entries = 1024 })
 	tc.elect(1)
@@ -160,13 +160,13 @@ func TestManyElectionsDoNotPreventARestart(t *testing.T) {
 	tc.elect(1)
 }
 
-// A crashingStore store loses power before a write.
+// A crashingStore is a store that loses power just before a chosen write.
 type crashingStore struct {
 	syncStore
-	writes int // that are still made
+	writes int // the number of writes that still succeed
 }
 
-// A powerCut is what a fragile store panics with.
+// A powerCut is the value with which a crashingStore panics.
 type powerCut struct{}
 
 func (f *crashingStore) Write(w *raft.Write) {
@@ -191,12 +191,12 @@ func (f *crashingStore) runUntilPowerCut(life func()) (failed bool) {
 	return false
 }
 
-// §3.8: a crash between any two writes leaves what a server can start from, in which
-// nothing is missing that it has acknowledged.
+// §3.8: after a crash between any two writes, the server must be able to start, and must still have everything that it
+// has acknowledged.
 func TestACrashBeforeAnyWriteLosesNothingThatWasAcknowledged(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		failures := 0
-		for writes := 1; writes < 100; writes++ { // the first is the identity
+		for writes := 1; writes < 100; writes++ { // The first write stores the identity.
 			tc := emptyTestCluster(t)
 			store := &crashingStore{syncStore: fresh(64), writes: 1}
 			s := newStoreServer(tc, store, 1, 3)
@@ -241,7 +241,7 @@ func (s *storeServer) writeEveryKind() {
 	}
 }
 
-// checkSentIsDurable fails the test if the server has forgotten what it told others.
+// checkSentIsDurable fails the test if the server has forgotten something that its messages have promised.
 func (s *storeServer) checkSentIsDurable(told []*packet) {
 	s.tc.t.Helper()
 	var stored raft.Stored
@@ -263,8 +263,8 @@ func (s *storeServer) checkSentIsDurable(told []*packet) {
 	}
 }
 
-// §3.8, §4: who lost its disk is another member, and counts for nothing until it is
-// added as a learner, has caught up, and is made a voter.
+// §3.8, §4: a server that has lost its disk is a new member. It counts for no quorum until it has been added as a
+// learner, has caught up, and has been promoted.
 func TestAServerThatLostItsDiskIsReadmittedAsAnotherMember(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		tc, servers := smallCluster(t, fresh)
@@ -302,7 +302,7 @@ func TestAServerThatLostItsDiskIsReadmittedAsAnotherMember(t *testing.T) {
 		if lost.applied < index {
 			t.Errorf("it has applied %d of %d", lost.applied, leader.applied)
 		}
-		for _, s := range servers[:2] { // it is needed now
+		for _, s := range servers[:2] { // From now on, the quorum needs the readmitted server.
 			s.down = s != leader
 		}
 		index, _ = leader.propose()

@@ -159,8 +159,8 @@ func TestAFullTableOfTermRunsTakesMoreEntriesOfItsLastTerm(t *testing.T) {
 	tc.check(b.out.SaveHardState, "the commit index is not saved with the next one")
 }
 
-// With so many uncommitted batches the node counts the last two as one, but only the
-// last entry of an Append may be a configuration.
+// With so many uncommitted batches, the node merges the last two batches into one record. But only the last entry of an
+// Append may be a configuration.
 func TestAnAppendThatMayHoldTwoConfigurationsIsLeftToTheDriverToMeasure(t *testing.T) {
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
 	const before = 255
@@ -210,7 +210,7 @@ func TestAFollowerThatHasCaughtUpGetsTheNextEntryAtOnce(t *testing.T) {
 func TestACommitIndexThatAHeartbeatCarriesIsNotSentAgain(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader, sent := tc.elect(1), tc.record()
-	last := leader.change(membersOf([]raft.ID{2, 3})) + 1 // whose commit begins a round
+	last := leader.change(membersOf([]raft.ID{2, 3})) + 1 // The commit of this entry begins a heartbeat round.
 	tc.deliverWhere(func(p *packet) bool { return p.Kind != raft.Heartbeat })
 	for _, p := range *sent {
 		tc.check(p.Commit < last || p.Kind == raft.Heartbeat, "it sends %s", p)

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// inRole returns server 1 of three, in term 5 and in a role. The other servers do
-// nothing: what they say is made by hand.
+// inRole returns server 1 of three, in term 5 and in the given role. The other servers don't run, so the test writes
+// their messages by hand.
 func inRole(t *testing.T, role raft.Role) *server {
 	t.Helper()
 	tc := newTestCluster(t, 3)
@@ -39,7 +39,7 @@ func inRole(t *testing.T, role raft.Role) *server {
 	return s
 }
 
-// from gives the server a message of member 3.
+// from gives the server a message from member 3.
 func from(s *server, m raft.Message) {
 	p := &packet{Message: m}
 	p.Cluster, p.From, p.To = clusterID, memberOf(3), s.member
@@ -62,18 +62,18 @@ type transition struct {
 
 func receiving(m raft.Message) func(*server) { return func(s *server) { from(s, m) } }
 
-// The table's columns are the roles a server in term 5 had before: follower,
-// pre-candidate, candidate, leader and stopped. Its cells are the role and the
-// term after. The lower, same and higher terms are 4, 5 and 6.
+// The table's columns are the roles that a server in term 5 has before the input: follower, pre-candidate, candidate,
+// leader and stopped. Each cell gives the role and the term afterwards. The lower, same and higher terms are 4, 5 and
+// 6.
 //
-// By §3.3 a lower term changes nothing and a higher one makes a follower, with
-// these exceptions: a pre-vote and the answer that grants it are about a term that
-// has not started (§9.6); a leader, or a server that has just heard from one, ignores the
-// vote request of a server the leader has not asked to campaign (§4.2.3, §3.10);
-// what is stored is the same in any term, so to fetch it is about none.
-// By Figure 3.1 the rest follows, but for the pre-candidate, who stands between
-// follower and candidate (§9.6), and the leader without a quorum, who steps down
-// (§6.2). A second leader in a term cannot be (§3.6.3): the server stops.
+// By §3.3, a message with a lower term changes nothing, and a higher term makes the server a follower. There are three
+// exceptions. A pre-vote, and the reply that grants it, carry a term that has not begun (§9.6). A leader, or a server
+// that has just heard from a leader, ignores a vote request unless the leader asked for that election (§4.2.3, §3.10).
+// The repair of a damaged entry does not depend on terms.
+//
+// The other cells follow from Figure 3.1, except that a pre-candidate stands between follower and candidate (§9.6), and
+// that a leader without a quorum steps down (§6.2). A term cannot have a second leader (§3.6.3), so a server that hears
+// from a second leader stops.
 var transitions = []transition{
 	{"Tick before the deadline", func(s *server) { s.tc.now++; s.driver.Wake() }, "F5 P5 C5 L5 S5"},
 	{"Tick at the deadline", func(s *server) {
@@ -183,7 +183,7 @@ func TestEveryInputInEveryRoleLeadsToTheRoleOfFigure31(t *testing.T) {
 	}
 }
 
-// stepNode steps the server's node with what else comes only from its driver.
+// stepNode steps the server's node with an input that normally comes only from its driver.
 func stepNode(in raft.Input) func(*server) {
 	return func(s *server) {
 		in.Room = s.Room()

@@ -60,7 +60,8 @@ func TestALeaseExpiresBeforeAnyPromiseForItEnds(t *testing.T) {
 	}
 }
 
-// A lease of no length would keep the assumption too. Dividing first, so that nothing overflows, may cost a millisecond.
+// A lease of length zero would be safe too, so this test checks that the lease is not needlessly short. Dividing first,
+// to avoid overflow, may cost a millisecond.
 func TestALeaseIsWithinAMillisecondOfTheLongestSafeOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 0))
 	for range 10_000 {

@@ -26,8 +26,8 @@ func (s *server) trySnapshot(index raft.Index) raft.Refusal {
 	return refusal
 }
 
-// withLaggingFollower returns a test cluster in which server 3 needs the leader's snapshot. It
-// is being sent; the first chunk is in flight.
+// withLaggingFollower returns a test cluster in which server 3 needs the leader's snapshot, and the first chunk is in
+// flight.
 func withLaggingFollower(t *testing.T) (*testCluster, *server) {
 	t.Helper()
 	tc := newTestCluster(t, 3)
@@ -81,10 +81,10 @@ func TestALateOrMixedUpChunkIsHarmless(t *testing.T) {
 	other.Digest++
 	mixed.snapshot = &other
 	tc.deliverPacket(firstChunk)
-	tc.deliverPacket(&mixed) // of another snapshot: starts anew
+	tc.deliverPacket(&mixed) // A chunk of another snapshot restarts the transfer.
 	tc.deliverPacket(firstChunk)
 	tc.deliverPacket(firstChunk)
-	for range 6 { // every chunk twice, and the first once more
+	for range 6 { // Deliver every chunk twice, and the first chunk once more.
 		for _, p := range tc.take(kind(raft.SnapshotChunk, 3)) {
 			tc.deliverPacket(p)
 			tc.deliverPacket(p)
@@ -94,7 +94,7 @@ func TestALateOrMixedUpChunkIsHarmless(t *testing.T) {
 	}
 	tc.run(3 * timeout / 2)
 	tc.check(len(s.machine) > 0 && s.machine[0] == "c0,c1,c2,c3,c4,c5", "server 3 has %q", s.machine)
-	for _, p := range seen { // again, after all is done
+	for _, p := range seen { // Deliver the chunks again after the transfer has ended.
 		tc.deliverPacket(p)
 	}
 	tc.check(s.node().Stopped() == raft.OK && s.node().Commit() >= leader.node().Commit()-1, "late chunks should change nothing")
@@ -170,8 +170,8 @@ func TestTheSnapshotThatIsBeingSentIsKept(t *testing.T) {
 	tc.check(refusal.Code == raft.OK, "once the peer has been silent: got %v", refusal)
 }
 
-// §5: what was acknowledged stays. The snapshot's last entry was not in the log
-// when the transfer began, and is when the snapshot has been checked.
+// §5: acknowledged entries must stay. The snapshot's last entry is not in the log when the transfer begins, but has
+// arrived by the time the snapshot is checked.
 func TestEntriesThatArriveWhileASnapshotIsCheckedStay(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	follower := tc.server(3).bare()
@@ -186,8 +186,7 @@ func TestEntriesThatArriveWhileASnapshotIsCheckedStay(t *testing.T) {
 	tc.check(follower.Commit() == 2, "the snapshot tells that entry 2 is committed")
 }
 
-// A leader that can take no more proposals needs its room more than its peer needs
-// that very snapshot.
+// When a leader can accept no more proposals, making room matters more than finishing the transfer of the old snapshot.
 func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForEntries(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	leader.propose("x")
@@ -204,8 +203,7 @@ func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForEntries(t 
 	tc.check(tc.server(3).applied == index, "server 3 should be sent the newer snapshot instead")
 }
 
-// What a leader has room for is counted in bytes as well: with hardly any left it can
-// take no more proposals either.
+// A leader that has run out of bytes can accept no more proposals either, even if more entries would fit.
 func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForBytes(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	leader.propose("x")
@@ -216,7 +214,7 @@ func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForBytes(t *t
 	tc.check(refusal.Code == raft.OK, "with room for entries, but not for their bytes: got %v", refusal)
 }
 
-// A leader that sends a snapshot is no less a leader.
+// A follower must keep getting heartbeats while it receives a snapshot, or it would start an election.
 func TestHeartbeatsDoNotQueueBehindChunks(t *testing.T) {
 	tc, _ := withLaggingFollower(t)
 	tc.inFlight = nil
@@ -231,9 +229,9 @@ func TestHeartbeatsDoNotQueueBehindChunks(t *testing.T) {
 	tc.check(heartbeats == 20, "%d heartbeats were sent in 20 intervals", heartbeats)
 }
 
-// §5, §4.1: a snapshot says which configuration was in force. A joiner that is sent
-// the log from its first entry on does not know it until it comes upon one: a
-// snapshot without any would stop its receiver when the joiner leads.
+// §5, §4.1: a snapshot must name the configuration at its index. A joining server that receives the log from the first
+// entry on knows no configuration until it reaches a configuration entry. If the server later led and sent a snapshot
+// without a configuration, the receiver would stop.
 func TestAJoinerTakesNoSnapshotBeforeItKnowsAConfiguration(t *testing.T) {
 	tc := newTestCluster(t, 3, func(l *testCluster) { l.settings.MaxMessageBytes, l.settings.MaxInflightBytes = 10, 10 })
 	leader := tc.elect(1)
@@ -261,7 +259,7 @@ func TestAJoinerTakesNoSnapshotBeforeItKnowsAConfiguration(t *testing.T) {
 	tc.check(fifth.node().Stopped() == raft.OK && fifth.applied == joiner.applied, "the joiner's snapshot should bring server 5 up to date")
 }
 
-// A disk that fails to read at the leader is no reason for a follower to stop.
+// A read error on the leader's disk must not make a follower stop.
 func TestAChunkThatCannotBeReadIsNotSent(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	tc.inFlight = nil

@@ -45,7 +45,7 @@ func (l *inconsistentStore) Durable() (uint64, raft.Code) {
 	return number, code
 }
 
-// §3.8: what a restart relies on must fit together.
+// §3.8: a node must not start from stored data that contradicts itself.
 func TestAStorageThatContradictsItselfIsRefusedWithTheContradiction(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -9,10 +9,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A fieldRecorder is all that a visitor was shown, and what it answers: the same, or numbers of its
-// own.
+// A fieldRecorder is a visitor that records every field that it is shown. It returns either the same values, or numbers
+// of its own.
 type fieldRecorder struct {
-	fields  []int // with elements
+	fields  []int // the number of each field that was visited, combined with its element
 	values  []uint64
 	invents bool
 }
@@ -20,13 +20,14 @@ type fieldRecorder struct {
 // Visit implements [raft.Visitor].
 func (f *fieldRecorder) Visit(field, element int, value uint64) uint64 {
 	if f.invents {
-		value = 0x0101010101010101 * uint64(16+len(f.fields)%235) // even a byte fills its queue
+		// Even the lowest byte of this value is large enough as the length of a full queue.
+		value = 0x0101010101010101 * uint64(16+len(f.fields)%235)
 	}
 	f.fields, f.values = append(f.fields, field<<16|element), append(f.values, value)
 	return value
 }
 
-// fieldsOf is what can be read of a node.
+// fieldsOf records all the fields of a node.
 func fieldsOf(n *raft.Node) *fieldRecorder {
 	f := new(fieldRecorder)
 	n.Fields(f)
@@ -51,7 +52,7 @@ func (s *server) expectEqualWhenReloaded() {
 	}
 }
 
-// leaves calls do with the memory of every field that is no structure and no padding.
+// leaves calls do with the memory of every field that is neither a struct nor padding.
 func leaves(v reflect.Value, name string, do func(name string, memory []byte)) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -101,7 +102,7 @@ func TestEveryFieldHasANumberOfItsOwn(t *testing.T) {
 	}
 }
 
-// Recordings name fields by their numbers, so none may go.
+// Recordings identify fields by their numbers, so no field may be removed.
 func TestADriverShowsTheFieldsThatRecordingsHoldAndKeepsWhatItIsGiven(t *testing.T) {
 	driver, shown := new(raft.Driver), new(fieldRecorder)
 	driver.Fields(&fieldRecorder{invents: true})

@@ -98,7 +98,7 @@ func TestOnlyAFollowerThatCouldLeadCampaignsForACompactedEntry(t *testing.T) {
 		s.damaged, s.full = 1, c.full
 		p := &packet{entries: []raft.Entry{{Index: 1}}}
 		p.Message = raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(2), To: s.member, Term: 1, Index: 1}
-		p.Reject, p.Force = true, true // as if no leader were alive
+		p.Reject, p.Force = true, true // Force makes the server act as if no leader were alive.
 		tc.deliverTo(s, p)
 		tc.check(s.node().Role() == c.want, "%+v", c)
 	}

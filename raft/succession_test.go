@@ -10,7 +10,8 @@ import (
 
 const turn = heartbeat / 16
 
-// newClusterLedBy has the setting StallTimeout, as servers do. No voter is still bound by its start.
+// newClusterLedBy returns a cluster with the given leader, and with StallTimeout set, as real servers have it. The
+// voters' wait after their start is over.
 func newClusterLedBy(t *testing.T, count int, leader raft.ID) *testCluster {
 	t.Helper()
 	tc := newTestCluster(t, count, func(tc *testCluster) { tc.settings.StallTimeout = 20 * timeout })
@@ -101,7 +102,8 @@ func TestTheFirstCandidateInTurnAsksAgainTheVotersWhoseHintsCameLate(t *testing.
 	tc.expectSuccessor(2)
 }
 
-// deliverShuffled delivers all that is in flight and all that comes of it. Only each link keeps its order.
+// deliverShuffled delivers the messages in flight, and all messages that result from them, in random order. The order
+// is kept only within each link.
 func (tc *testCluster) deliverShuffled(random *rand.Rand) {
 	for len(tc.inFlight) > 0 {
 		drawn := tc.inFlight[random.IntN(len(tc.inFlight))]

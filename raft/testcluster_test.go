@@ -18,19 +18,19 @@ const (
 	clusterID   = 77
 )
 
-// A testCluster holds servers whose every message and write is moved by hand.
+// A testCluster is a group of servers whose messages and writes the test controls by hand.
 type testCluster struct {
 	t        testing.TB
 	now      raft.Instant
 	servers  []*server
 	inFlight []*packet // messages sent and neither delivered nor lost, in order
 	settings raft.Settings
-	entries  uint32        // how many entries a new store has place for
-	sent     func(*packet) // told of every message, if not nil
-	changed  func(*server) // told whenever a server may have changed, if not nil
+	entries  uint32        // the number of entries that fit into a new store
+	sent     func(*packet) // if not nil, this is called for every message
+	changed  func(*server) // if not nil, this is called whenever a server may have changed
 }
 
-// A packet is a message on its way, with a copy of what travels with it.
+// A packet is a message in flight, with a copy of its payload.
 type packet struct {
 	raft.Message
 	entries  []raft.Entry
@@ -47,8 +47,8 @@ func defaultSettings() raft.Settings {
 	}
 }
 
-// newTestCluster bootstraps a cluster of voters with the ids 1 to count. Their
-// election timeouts differ, the first server's is the least.
+// newTestCluster bootstraps a cluster of voters with the IDs 1 to count. Their election timeouts differ, and server 1
+// has the shortest.
 func newTestCluster(t testing.TB, count int, adjust ...func(*testCluster)) *testCluster {
 	t.Helper()
 	tc := &testCluster{t: t, now: 1000 * millisecond, settings: defaultSettings(), entries: 256}
@@ -67,7 +67,7 @@ func newTestCluster(t testing.TB, count int, adjust ...func(*testCluster)) *test
 	return tc
 }
 
-// configurationOf is one of the members 1 to count, in their first incarnation.
+// configurationOf returns a configuration whose voters are the members 1 to count, in their first incarnation.
 func configurationOf(count int) raft.Configuration {
 	c := raft.Configuration{Voters: 1<<count - 1}
 	for i := range count {
@@ -76,7 +76,7 @@ func configurationOf(count int) raft.Configuration {
 	return c
 }
 
-// membersOf is a configuration of voters and learners, in their first incarnation.
+// membersOf returns a configuration with the given voters and learners, in their first incarnation.
 func membersOf(voters []raft.ID, learners ...raft.ID) raft.Configuration {
 	c := raft.Configuration{}
 	for i, id := range append(slices.Clone(voters), learners...) {
@@ -189,7 +189,7 @@ func (tc *testCluster) deliverTo(s *server, p *packet) raft.Refusal {
 	return refusal
 }
 
-// take removes the messages a test asks for from flight.
+// take removes the wanted messages from the network, and returns them.
 func (tc *testCluster) take(wanted func(*packet) bool) []*packet {
 	var taken []*packet
 	rest := tc.inFlight[:0]
@@ -204,7 +204,7 @@ func (tc *testCluster) take(wanted func(*packet) bool) []*packet {
 	return taken
 }
 
-// deliver delivers the messages in flight that a test asks for, and no others.
+// deliver delivers the wanted messages that are in flight, and no others.
 func (tc *testCluster) deliver(wanted func(*packet) bool) int {
 	taken := tc.take(wanted)
 	for _, p := range taken {
@@ -213,11 +213,10 @@ func (tc *testCluster) deliver(wanted func(*packet) bool) int {
 	return len(taken)
 }
 
-// deliverAll delivers what is in flight and all that comes of it.
+// deliverAll delivers the messages in flight, and all messages that result from them.
 func (tc *testCluster) deliverAll() { tc.deliverWhere(func(*packet) bool { return true }) }
 
-// deliverWhere delivers what a test lets through, and all that comes of it; the
-// rest is lost.
+// deliverWhere is like deliverAll, but drops the messages for which open returns false.
 func (tc *testCluster) deliverWhere(open func(*packet) bool) {
 	for rounds := 0; len(tc.inFlight) > 0; rounds++ {
 		if rounds > 100_000 {
@@ -236,7 +235,7 @@ func cutOff(ids ...raft.ID) func(*packet) bool {
 	return func(p *packet) bool { return !slices.Contains(ids, p.From.ID) && !slices.Contains(ids, p.To.ID) }
 }
 
-// runWhere lets time pass; only what a test lets through is delivered.
+// runWhere lets time pass, and delivers only the messages for which open returns true.
 func (tc *testCluster) runWhere(d raft.Duration, open func(*packet) bool) {
 	until := tc.now + raft.Instant(d)
 	tc.deliverWhere(open)
@@ -246,7 +245,7 @@ func (tc *testCluster) runWhere(d raft.Duration, open func(*packet) bool) {
 	}
 }
 
-// kind asks for messages of a kind; to narrows it to addressees.
+// kind returns a filter that selects the messages of a kind. If to is given, it selects only messages to those servers.
 func kind(k raft.MessageKind, to ...raft.ID) func(*packet) bool {
 	return func(p *packet) bool {
 		return p.Kind == k && (len(to) == 0 || slices.Contains(to, p.To.ID))
@@ -272,7 +271,7 @@ func (tc *testCluster) elect(id raft.ID) *server {
 	return nil
 }
 
-// describe says how all servers are.
+// describe summarizes the state of all servers, for failure messages.
 func (tc *testCluster) describe() string {
 	var text strings.Builder
 	for _, s := range tc.servers {
@@ -284,7 +283,7 @@ func (tc *testCluster) describe() string {
 // memberOf is a member in its first incarnation.
 func memberOf(id raft.ID) raft.Member { return raft.Member{ID: id, Incarnation: 1} }
 
-// commands are entries with data, from an index on, of one term.
+// commands returns consecutive entries of one term, which begin at an index and hold the given data.
 func commands(from raft.Index, term raft.Term, data ...string) []raft.Entry {
 	var entries []raft.Entry
 	for i, d := range data {
@@ -309,7 +308,7 @@ var kindNames = map[raft.MessageKind]string{
 	raft.FetchEntry: "Fetch", raft.FetchEntryReply: "FetchReply",
 }
 
-// String says what matters of a message, for its kind.
+// String formats the fields that matter for the message's kind.
 func (p *packet) String() string {
 	text := fmt.Sprintf("%d->%d %s term %d", p.From.ID, p.To.ID, kindNames[p.Kind], p.Term)
 	switch p.Kind {
@@ -352,8 +351,8 @@ func (p *packet) String() string {
 	return text
 }
 
-// winAmong makes a server the leader by votes of the servers that a network
-// lets through; what it then sends is lost, and stays so until the test continues.
+// winAmong makes a server the leader, using only the messages for which open returns true. The messages that the new
+// leader sends are lost.
 func (tc *testCluster) winAmong(id raft.ID, open func(*packet) bool) *server {
 	tc.t.Helper()
 	s := tc.server(id)

@@ -18,8 +18,8 @@ type server struct {
 	down            bool          // crashed, and not yet started again
 	jitter          raft.Duration // added to the least election timeout
 	clockStops      bool          // its clock stops while the machine is suspended
-	damaged         raft.Index    // the one entry whose body is lost
-	repaired        string        // the body that was put back last
+	damaged         raft.Index    // the index of the one damaged entry, or 0
+	repaired        string        // the data of the entry that was repaired last
 	full            bool          // nothing fits any more
 	fewBytes        bool          // the store has room for one byte
 	corruptSnapshot bool          // its snapshot can't be read
@@ -27,7 +27,7 @@ type server struct {
 	unreadable      bool          // reads of the log fail, and the storage with them
 	machine         []string      // the commands applied
 	applied         raft.Index
-	idleTicks       int    // steps that it asked for as leader, and that sent nothing
+	idleTicks       int    // the number of ticks that the server asked for as leader, and in which it sent nothing
 	beforeNextSend  func() // runs inside Send, before the arguments are read
 }
 
@@ -44,7 +44,7 @@ func (s *server) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bo
 	return s.Queue.Header(index)
 }
 
-// Entries stops before an entry whose body is lost.
+// Entries stops before a damaged entry.
 func (s *server) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	if s.unreadable {
 		return 0
@@ -55,7 +55,7 @@ func (s *server) Entries(first, last raft.Index, maxBytes uint32, into []raft.En
 	return s.Queue.Entries(first, last, maxBytes, into)
 }
 
-// Chunk returns less than was asked for where a snapshot can't be read.
+// Chunk returns fewer bytes than requested if the snapshot can't be read.
 func (s *server) Chunk(offset uint64, length uint32) []byte {
 	if s.corruptSnapshot {
 		return nil
@@ -102,7 +102,7 @@ func (s *server) completeAll() {
 	}
 }
 
-// persist makes everything written durable and says so to the driver.
+// persist makes all writes durable, and wakes the driver.
 func (s *server) persist() {
 	s.completeAll()
 	s.driver.Wake()
@@ -221,8 +221,8 @@ func (s *server) change(c raft.Configuration) raft.Index {
 	return index
 }
 
-// receive gives a server a message made by hand: From and Kind and whatever else
-// matters are set, the rest is filled in.
+// receive gives a server a handmade message. The test sets From, Kind and any other field that matters, and receive
+// fills in the rest.
 func (s *server) receive(m raft.Message) raft.Refusal {
 	s.tc.t.Helper()
 	if m.Cluster == 0 {
@@ -234,8 +234,7 @@ func (s *server) receive(m raft.Message) raft.Refusal {
 	return s.tc.deliverTo(s, &packet{Message: m})
 }
 
-// receiveAppend gives a server an Append with the entries that follow the one
-// before; it asks for an answer.
+// receiveAppend gives a server an Append with entries that follow prev. The Append always asks for a reply.
 func (s *server) receiveAppend(from raft.ID, term raft.Term, prev raft.Index, prevTerm raft.Term, commit raft.Index, entries ...raft.Entry) raft.Refusal {
 	m := raft.Message{
 		Kind: raft.Append, Cluster: clusterID, From: memberOf(from), To: s.member, Term: term,
@@ -249,12 +248,12 @@ func (s *server) receiveAppend(from raft.ID, term raft.Term, prev raft.Index, pr
 	return s.tc.deliverTo(s, &packet{Message: m, entries: entries})
 }
 
-// replies takes from flight what a server has said, of a kind.
+// replies removes from the network, and returns, the messages of a kind that a server has sent.
 func (s *server) replies(k raft.MessageKind) []*packet {
 	return s.tc.take(func(p *packet) bool { return p.From == s.member && p.Kind == k })
 }
 
-// reply takes from flight the one message of a kind that a server has sent.
+// reply is like replies, but expects exactly one message.
 func (s *server) reply(k raft.MessageKind) *packet {
 	s.tc.t.Helper()
 	found := s.replies(k)
@@ -272,15 +271,15 @@ func (s *server) expectNone(k raft.MessageKind) {
 	}
 }
 
-// A bareNode is a copy of a server's node without its driver, which leaves no time
-// for anything to come between a step and what is due after it.
+// A bareNode is a copy of a server's node without a driver. A driver runs all due work right after each step, whereas
+// with a bareNode, a test can put other inputs in between.
 type bareNode struct {
 	raft.Node
 	tc  *testCluster
 	out raft.Effects
 }
 
-// bare copies a server's node; the server goes its own way from there.
+// bare copies a server's node. Later steps of the copy don't affect the server.
 func (s *server) bare() *bareNode { return &bareNode{Node: *s.node(), tc: s.tc} }
 
 // step makes one step, with room enough in the storage.

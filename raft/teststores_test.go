@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// A syncStore is either of the stores, every write to which is durable at once.
+// A syncStore is a store whose writes are durable at once.
 type syncStore interface {
 	raft.Storage
 	Crash()
@@ -39,14 +39,14 @@ func newBlocks(entries uint32) syncStore {
 
 func newQueue(entries uint32) syncStore { return syncQueue{memory.NewQueue(entries, 1<<14)} }
 
-// onBothStores runs a test on either store.
+// onBothStores runs a test once with each of the two in-memory stores.
 func onBothStores(t *testing.T, test func(t *testing.T, fresh func(entries uint32) syncStore)) {
 	t.Run("Blocks", func(t *testing.T) { test(t, newBlocks) })
 	t.Run("Queue", func(t *testing.T) { test(t, newQueue) })
 }
 
-// A storeServer is a server on either store. What it sends goes into the flight of a
-// test cluster that has no servers of its own.
+// A storeServer is a server that runs on a syncStore. Its messages go into the network of a test cluster that has no
+// servers of its own.
 type storeServer struct {
 	syncStore
 	tc      *testCluster
@@ -64,7 +64,7 @@ func (s *storeServer) Jitter(raft.Duration) raft.Duration {
 	return raft.Duration(s.member.ID-1) * 15 * millisecond
 }
 
-// newStoreServer bootstraps and starts one server of a cluster of some.
+// newStoreServer bootstraps and starts one server of a cluster with count servers.
 func newStoreServer(tc *testCluster, storage syncStore, id raft.ID, count int) *storeServer {
 	tc.t.Helper()
 	s := &storeServer{syncStore: storage, tc: tc, member: memberOf(id)}

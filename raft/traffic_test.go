@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Heartbeats make up for most messages that are sent late or not at all. These tests let no
-// time pass, and count messages, so they notice what would only make a cluster slow.
+// Heartbeats repair most messages that are sent late or not at all, which hides such bugs from other tests. These tests
+// let no time pass, and count messages, so they notice bugs that would only make a cluster slow.
 
 // record returns the messages that are sent from now on.
 func (tc *testCluster) record() *[]*packet {
