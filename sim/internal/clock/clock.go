@@ -1,4 +1,5 @@
-// Package clock has the imperfect clocks of simulated servers.
+// Package clock provides the imperfect clocks of simulated servers. "True time" is the simulation's own virtual time,
+// which no server can read.
 package clock
 
 import (
@@ -11,20 +12,20 @@ import (
 // A Clock is a piecewise linear function of true time, of which only the current piece is kept.
 // It can drift, jump ahead and stand still, but never goes back.
 type Clock struct {
-	Time         *uint64 // true time, in nanoseconds
+	Time         *uint64 // points to the true time, in nanoseconds
 	Decisions    *decisions.Source
-	Since        uint64       // true time at which the piece begins; it may be yet to come
-	shown        raft.Instant // what the clock shows then, and before
-	RatePPM      int64        // how much faster than true time, in parts per million
-	Unfit        bool         // it stands still while its server is paused
-	JitterOffset uint64       // added to every jitter, in sixteenths of its limit
+	Since        uint64       // the true time at which the current piece begins; in the future if the clock is stopped
+	shown        raft.Instant // what the clock shows until Since
+	RatePPM      int64        // how much faster than true time the clock runs, in parts per million
+	Unfit        bool         // the clock stops while its server is paused, so it is unfit for leases
+	JitterOffset uint64       // shifts every jitter by this many sixteenths of the jitter's limit
 }
 
 // Now implements [raft.Clock].
 func (c *Clock) Now() raft.Instant { return c.Local(*c.Time) }
 
-// Jitter implements [raft.Clock]. Where all decisions are zero, each node
-// still has another jitter, or no election would ever be won.
+// Jitter implements [raft.Clock]. JitterOffset gives each node a different jitter even if all decisions are zero, as in
+// a shrunk run. Otherwise, all nodes would time out together, and might split the vote forever.
 func (c *Clock) Jitter(limit raft.Duration) raft.Duration {
 	most := uint64(limit)
 	return raft.Duration((c.Decisions.Draw(most) + most/16*c.JitterOffset) % most)
@@ -33,15 +34,15 @@ func (c *Clock) Jitter(limit raft.Duration) raft.Duration {
 // CountsSuspendedTime implements [raft.Clock].
 func (c *Clock) CountsSuspendedTime() bool { return !c.Unfit }
 
-// Local is what the clock shows at a true time, not before the present piece.
-func (c *Clock) Local(truth uint64) raft.Instant {
-	if truth <= c.Since {
+// Local returns what the clock shows at a true time. The result is correct only from the clock's last change onwards.
+func (c *Clock) Local(trueTime uint64) raft.Instant {
+	if trueTime <= c.Since {
 		return c.shown
 	}
 	if c.RatePPM == 0 {
-		return c.shown + raft.Instant(truth-c.Since)
+		return c.shown + raft.Instant(trueTime-c.Since)
 	}
-	return c.shown + raft.Instant(scale(truth-c.Since, uint64(decisions.Million+c.RatePPM), decisions.Million))
+	return c.shown + raft.Instant(scale(trueTime-c.Since, uint64(decisions.Million+c.RatePPM), decisions.Million))
 }
 
 // TrueTime returns the earliest true time at which the clock shows an instant, assuming the
@@ -60,15 +61,15 @@ func (c *Clock) TrueTime(shown raft.Instant) uint64 {
 	return c.Since + passed
 }
 
-// scale is a duration times a ratio, rounded down. What is far beyond the end of
-// any run stays there.
+// scale returns duration * numerator / denominator, rounded down. To avoid overflow, it first limits the duration to
+// 2^60 ns, which is far beyond the end of any run.
 func scale(duration, numerator, denominator uint64) uint64 {
 	high, low := bits.Mul64(min(duration, 1<<60), numerator)
 	quotient, _ := bits.Div64(high, low, denominator)
 	return quotient
 }
 
-// Set has the clock show an instant now, as after a start of the machine.
+// Set makes the clock show the given instant now, as a reboot does.
 func (c *Clock) Set(shown raft.Instant) {
 	c.Since = *c.Time
 	c.shown = shown
@@ -86,7 +87,7 @@ func (c *Clock) Jump(length uint64) {
 	c.Since = max(c.Since, *c.Time)
 }
 
-// StopUntil stops the clock until a true time.
+// StopUntil stops the clock until the given true time.
 func (c *Clock) StopUntil(until uint64) {
 	c.Jump(0)
 	c.Since = until

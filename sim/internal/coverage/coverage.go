@@ -2,12 +2,12 @@
 // never occurs proves nothing.
 package coverage
 
-// The counters. Their number, order and names are part of package sim's released API, so a new
-// counter is a [RareEvent] event.
+// These constants index [Counts]. Their number, order and names are part of package sim's released API, so add a
+// [RareEvent] instead of a new counter.
 const (
 	Elections = iota
 	Restarts
-	Crashes // the first of the faults
+	Crashes // the first counter that Counts.Faults returns
 	CrashesInStep
 	Wipes
 	RestartsOnVote
@@ -49,7 +49,7 @@ const (
 	CorruptSnapshots
 	IdlePeriods
 	PowerFailures
-	CorruptEntries // the last of the faults
+	CorruptEntries // the last counter that Counts.Faults returns
 	Repairs
 	EndMarkers
 	OperationsWithoutSpace
@@ -95,7 +95,7 @@ const (
 	ExemptFullLogs
 	ExemptNoneElectable
 	ExemptQuorumReplaced
-	Kinds
+	Kinds // the number of counters
 )
 
 // Counts counts what happened in a run, in the order of [Names].
@@ -110,7 +110,7 @@ func (c *Counts) Faults() map[string]uint64 {
 	return faults
 }
 
-// Milestones are what a long run is measured by.
+// Milestones returns the counts that summarize how much a run has stressed the cluster.
 func (c *Counts) Milestones() Milestones {
 	return Milestones{
 		Elections: c[Elections], CrashRestarts: c[Restarts], Truncations: c[Truncations],
@@ -120,14 +120,15 @@ func (c *Counts) Milestones() Milestones {
 
 // Milestones count the events that stress a cluster most.
 type Milestones struct {
-	Elections            uint64 // that were won
+	Elections            uint64 // counts only the elections that were won
 	CrashRestarts        uint64
 	Truncations          uint64
 	SnapshotInstalls     uint64
 	ConfigurationChanges uint64
 }
 
-// Names are the counters' names in reports.
+// Names are the counters' released names, from which the keys in JSON reports are derived. `driftless sim` replaces the
+// obscure names when it prints a table.
 var Names = [Kinds]string{
 	Elections:              "elections",
 	Restarts:               "restarts after a crash",

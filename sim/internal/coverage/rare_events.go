@@ -1,14 +1,14 @@
 package coverage
 
-// A RareEvent is an interleaving that a long sweep must reach, or the rules about it were never
-// tested.
+// A RareEvent is an unusual situation that a long sweep must reach at least once. Otherwise, the invariants about that
+// situation were never tested.
 type RareEvent uint8
 
-// RareEventsMax bounds the number of rare events, so that their counts are arrays and a sweep's summary
-// stays comparable.
+// RareEventsMax limits the number of rare events, so that their counts fit in arrays, and summaries of sweeps can be
+// compared with ==.
 const RareEventsMax = 96
 
-// RareNames are the names of the rare events, by number.
+// RareNames are the names of the rare events, indexed by [RareEvent].
 var RareNames []string
 
 // NewRare registers a rare event under its name in reports. It is called while packages are
@@ -21,8 +21,8 @@ func NewRare(name string) RareEvent {
 	return RareEvent(len(RareNames) - 1)
 }
 
-// The rare events that are counted where they happen. Those that a single step shows are defined
-// with their detectors, in the tables of package invariants.
+// These rare events are counted by the code in which they happen. Rare events that can be detected in a single step of
+// a node are defined in package invariants, beside their detectors.
 var (
 	OutsiderAsks         = NewRare("outsider asks for a vote")
 	LeaderBesideAnother  = NewRare("leader elected beside another")
@@ -64,7 +64,7 @@ var (
 	EarlierLeaseHonored  = NewRare("restart with a shorter election timeout")
 )
 
-// Counted are rare events that [Counts] has already.
+// Counted lists the counters of [Counts] that are also reported as rare events, with their names in that report.
 var Counted = [...]struct {
 	name string
 	kind int
@@ -99,9 +99,9 @@ var Counted = [...]struct {
 
 // A RareCount counts the occurrences of a rare event in a sweep.
 type RareCount struct {
-	Count uint64
-	Seeds uint64 // in which it occurred
-	First uint64 // the lowest such seed, if Seeds is not 0
+	Count uint64 // the number of occurrences in all seeds
+	Seeds uint64 // the number of seeds in which the event occurred
+	First uint64 // the lowest seed in which the event occurred, if Seeds is not 0
 }
 
 func (c *RareCount) add(seed, count uint64) {
@@ -128,7 +128,7 @@ func (t *RareTotals) Add(seed uint64, rare *[RareEventsMax]uint64, c *Counts) {
 	}
 }
 
-// ByName lists them by their names.
+// ByName returns the counts by the names of their events.
 func (t *RareTotals) ByName() map[string]RareCount {
 	all := make(map[string]RareCount, len(t))
 	for i, name := range RareNames {

@@ -1,5 +1,5 @@
-// Package decisions makes every choice of a run: which fault, which delay, what a client does.
-// A seed, or a recorded list of choices, therefore names a run exactly.
+// Package decisions makes every random choice of a run, such as the next fault, a delay, or a client's operation. A
+// seed, or a recorded list of choices, therefore determines a run exactly.
 package decisions
 
 import (
@@ -8,27 +8,28 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// A Source makes the decisions of one run, either at random from a seed or as they were
-// recorded. Zero is always the quiet choice (no fault, the shortest delay), so a recording that
-// has run out, or whose decision no longer fits its bound, calms the run down instead of
-// breaking it.
+// A Source makes the decisions of one run, either at random from a seed or from a recording.
+//
+// By convention, zero is the most harmless choice, such as no fault or the shortest delay. A recording that has run out
+// yields zeros, and a recorded choice that exceeds its bound wraps around. Any list of choices is therefore a valid
+// run, which shrinking relies on.
 type Source struct {
-	state     uint64
-	Hash      uint64 // of all decisions
-	position  int
+	state     uint64 // the state of the random number generator
+	Hash      uint64 // the hash of all decisions so far
+	position  int    // the index of the next choice to replay
 	replay    bool
-	Record    bool     // append decisions to Choices
-	Choices   []uint64 // as recorded, or to be replayed
-	Overrides []uint64 // overrides the next decisions
+	Record    bool     // makes Draw append each decision to Choices
+	Choices   []uint64 // the decisions that were recorded, or that are to be replayed
+	Overrides []uint64 // decisions that Draw returns first, before it uses the seed or Choices
 }
 
-// Random makes decisions up from a seed.
+// Random returns a source that derives its decisions from a seed.
 func Random(seed uint64) Source { return Source{state: seed * 0x9e3779b97f4a7c15} }
 
-// Recorded makes decisions as they were recorded.
+// Recorded returns a source that replays recorded decisions.
 func Recorded(choices []uint64) Source { return Source{replay: true, Choices: choices} }
 
-// Draw is a decision below bound, which must not be zero.
+// Draw returns a number below bound, which must not be zero.
 func (s *Source) Draw(bound uint64) uint64 {
 	var choice uint64
 	switch {
@@ -48,7 +49,7 @@ func (s *Source) Draw(bound uint64) uint64 {
 	return choice
 }
 
-// next is splitmix64.
+// next returns the next number of the SplitMix64 generator.
 func (s *Source) next() uint64 {
 	s.state += 0x9e3779b97f4a7c15
 	z := s.state
@@ -57,7 +58,7 @@ func (s *Source) next() uint64 {
 	return z ^ z>>31
 }
 
-// Between is a decision from low up to high, both included.
+// Between returns a number from low to high, inclusive. It returns low if high is not greater.
 func (s *Source) Between(low, high uint64) uint64 {
 	if high <= low {
 		return low
@@ -65,8 +66,8 @@ func (s *Source) Between(low, high uint64) uint64 {
 	return low + s.Draw(high-low+1)
 }
 
-// Chance is true about ppm times in a million. What can't happen costs no
-// decision.
+// Chance returns true about ppm times in a million. A chance of zero consumes no decision, so a disabled feature does
+// not affect the rest of the run.
 func (s *Source) Chance(ppm uint32) bool {
 	if ppm == 0 {
 		return false
@@ -74,5 +75,5 @@ func (s *Source) Chance(ppm uint32) bool {
 	return s.Draw(Million) >= Million-uint64(min(ppm, Million))
 }
 
-// Million is what chances and clock rates are parts of.
+// Million is the denominator of chances and clock rates, which are in parts per million.
 const Million = 1_000_000

@@ -18,9 +18,9 @@ type Faults struct {
 	Invariants *invariants.Checker
 
 	Cuts         uint64 // counts the partitions, so that a partition's end event can't heal a later partition
-	QuietUntil   uint64 // clients propose nothing, and the membership stays the same, until this time
+	QuietUntil   uint64 // no proposals and no random membership changes are made before this time
 	calmUntil    uint64 // the regular faults are skipped until this time
-	UnknownUntil uint64 // the operator changes no members until this time, because a server was just lost
+	UnknownUntil uint64 // no random membership changes are made before this time, because a server was just lost
 }
 
 // The actions of fault events. An event's value holds the action in its lowest byte, and the action's argument in the
@@ -163,8 +163,8 @@ func (f *Faults) beginFault() {
 	}
 }
 
-// pauseWorkload stops proposals and membership changes for a while, so that the servers' logs stay equal whatever
-// happens to the network.
+// pauseWorkload stops proposals and random membership changes for a while, so that the servers' logs stay equal
+// whatever happens to the network.
 func (f *Faults) pauseWorkload() {
 	f.Coverage[coverage.IdlePeriods]++
 	f.QuietUntil = f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()

@@ -19,7 +19,7 @@ func (f *Faults) loseServer() {
 		return
 	}
 	f.CountRare(coverage.ServerLostForGood)
-	f.Tracef(&s.Process, "ends for good")
+	f.Tracef(&s.Process, "stops permanently")
 	s.EndProcess()
 	s.Disk.Crash()
 	s.Boot++ // This invalidates the events that are queued for the old process.
@@ -50,10 +50,10 @@ func (f *Faults) restoreOldDisk() {
 	}
 	if rejoinsEmpty {
 		f.CountRare(coverage.IncarnationRepeated)
-		f.Tracef(&s.Process, "has an empty disk, and joins as the member that it was")
+		f.Tracef(&s.Process, "has an empty disk, and rejoins under its old incarnation")
 	} else {
 		f.CountRare(coverage.OldDiskReturned)
-		f.Tracef(&s.Process, "has its disk put back to an earlier state")
+		f.Tracef(&s.Process, "has its disk rolled back to an earlier state")
 	}
 	switch f.Decisions.Draw(4) {
 	case 2:

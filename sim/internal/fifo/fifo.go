@@ -1,7 +1,7 @@
-// Package fifo has a first-in, first-out queue.
+// Package fifo provides a first-in, first-out queue.
 package fifo
 
-// A Queue is a queue whose memory is reused.
+// A Queue is a first-in, first-out queue that reuses its memory. The zero value is an empty queue.
 type Queue[T any] struct {
 	Items []T
 	head  int
@@ -13,13 +13,13 @@ func (q *Queue[T]) Reset() {
 	q.head = 0
 }
 
-// Waiting are the items in the queue, the oldest first.
+// Waiting returns the items in the queue, oldest first.
 func (q *Queue[T]) Waiting() []T { return q.Items[q.head:] }
 
 // Push adds an item.
 func (q *Queue[T]) Push(item T) { q.Items = append(q.Items, item) }
 
-// Drop removes the oldest items.
+// Drop removes the oldest count items.
 func (q *Queue[T]) Drop(count int) {
 	q.head += count
 	if q.head == len(q.Items) {

@@ -12,32 +12,31 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// A Machine is the replicated state machine: the register machine within a table of
-// sessions, and a hash of everything ever applied and answered, which stands for the
-// whole state.
+// A Machine is the replicated state machine: a set of registers behind a session table, which suppresses duplicate
+// commands. It also keeps a hash of all applied entries and their responses, so that comparing two replicas is cheap.
 type Machine struct {
-	Index     raft.Index
+	Index     raft.Index // the index of the last applied entry
 	Hash      uint64
 	Registers trackedRegisters
 	sessions  session.Machine
 	slots     [options.SessionsMax]session.TableEntry
 	responses [options.SessionsMax * (1 + register.ResponseBytes)]byte
-	Recent    [RecentMax]response
+	Recent    [RecentMax]response // the latest responses, by log index modulo RecentMax
 }
 
-// RecentMax is how many responses a server remembers for the clients that wait.
+// RecentMax is how many responses a server remembers for waiting clients.
 const RecentMax = 64
 
 // A response is the result of one entry's command.
 type response struct {
 	Index    raft.Index
-	State    uint64 // of the machine after it
+	State    uint64 // the result of Machine.Result after the command
 	Length   int
 	Response [1 + register.ResponseBytes]byte
 }
 
-// trackedRegisters records whether the last command reached the registers. It does not if the
-// session table answered it.
+// trackedRegisters records whether the last command reached the registers. A command does not reach them if the session
+// table answers it, as it does for a duplicate.
 type trackedRegisters struct {
 	register.Machine
 	Ran bool
@@ -49,15 +48,15 @@ func (r *trackedRegisters) Apply(index raft.Index, command []byte) []byte {
 	return r.Machine.Apply(index, command)
 }
 
-// Format makes the machine an empty one with room for a number of sessions.
+// Format resets the machine to its initial state, with room for capacity sessions.
 func (m *Machine) Format(capacity uint8) {
 	*m = Machine{}
 	memory := session.Memory{Slots: m.slots[:capacity], Responses: m.responses[:int(capacity)*len(m.Recent[0].Response)]}
 	m.sessions.Format(&memory, &m.Registers)
 }
 
-// Apply takes the next committed entry. Of its data the first byte says how much of
-// it is the command; what follows is filler.
+// Apply applies the next committed entry. The entry's data consists of a length byte, a command of that length, and
+// padding.
 func (m *Machine) Apply(e *raft.Entry) {
 	m.Index = e.Index
 	m.Hash = runhash.Mix(m.Hash, uint64(e.Index)<<8|uint64(e.Kind))
@@ -68,13 +67,13 @@ func (m *Machine) Apply(e *raft.Entry) {
 	m.Hash = runhash.MixBytes(m.Hash, e.Data)
 	response := m.sessions.Apply(e.Index, CommandOf(e.Data))
 	m.Hash = runhash.MixBytes(m.Hash, response)
-	a := &m.Recent[e.Index%RecentMax]
-	a.Index = e.Index
-	a.State = m.Result()
-	a.Length = copy(a.Response[:], response)
+	recent := &m.Recent[e.Index%RecentMax]
+	recent.Index = e.Index
+	recent.State = m.Result()
+	recent.Length = copy(recent.Response[:], response)
 }
 
-// CommandOf returns the command in an entry's data, without filler.
+// CommandOf returns the command in an entry's data, without the length byte and the padding.
 func CommandOf(data []byte) []byte {
 	if len(data) == 0 || int(data[0]) >= len(data) {
 		return nil
@@ -82,34 +81,36 @@ func CommandOf(data []byte) []byte {
 	return data[1 : 1+data[0]]
 }
 
-// Answer is the response to the command of an entry, if it was applied here and not
-// too long ago.
+// Answer returns the response to the command at an index. It returns nil if this replica has not applied that command
+// itself, or no longer remembers the response.
 func (m *Machine) Answer(index raft.Index) []byte {
-	a := &m.Recent[index%RecentMax]
-	if a.Index != index {
+	recent := &m.Recent[index%RecentMax]
+	if recent.Index != index {
 		return nil
 	}
-	return a.Response[:a.Length]
+	return recent.Response[:recent.Length]
 }
 
-// Read is what a register holds.
+// Read returns the value of a register.
 func (m *Machine) Read(at uint8) uint64 {
-	var question [2]byte
-	_, value := register.ParseResponse(m.sessions.Query(question[:register.PutRead(question[:], at)]))
+	var query [2]byte
+	_, value := register.ParseResponse(m.sessions.Query(query[:register.PutRead(query[:], at)]))
 	return value
 }
 
 // Result returns a hash of the whole state.
 func (m *Machine) Result() uint64 { return runhash.Mix(m.Hash, uint64(m.Index)) }
 
+// imageHeader is the size of a snapshot's header: the index (8 bytes), the hash (8) and the length of the state (4).
 const imageHeader = 20
 
-// SnapshotBytesMax is the largest saved state without filler: a table's snapshot has a frame and 12
-// bytes of its own, and 28 bytes and a response for each session.
-const SnapshotBytesMax = imageHeader + 2*statemachine.FrameBytes + 12 + 8*register.Registers + options.SessionsMax*(28+1+register.ResponseBytes)
+// SnapshotBytesMax is the size of the largest snapshot without padding. The session table and the registers each have a
+// frame. The table also has 12 bytes of its own, and 28 bytes and a response for each session.
+const SnapshotBytesMax = imageHeader + 2*statemachine.FrameBytes + 12 + 8*register.Registers +
+	options.SessionsMax*(28+1+register.ResponseBytes)
 
-// Save appends the state to b, and filler that makes it size bytes long, so that
-// its transfer takes several chunks.
+// Save writes a snapshot to b, which must be empty, and returns the result. It pads the snapshot to size bytes, so that
+// a transfer takes several chunks.
 func (m *Machine) Save(b []byte, size int) []byte {
 	length := m.sessions.SnapshotBytes()
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.Index))
@@ -119,14 +120,14 @@ func (m *Machine) Save(b []byte, size int) []byte {
 		b = append(b, 0)
 	}
 	m.sessions.Save(b[imageHeader:])
-	for filler := m.Hash; len(b) < size; {
-		filler = runhash.Mix(filler, uint64(len(b)))
-		b = append(b, byte(filler))
+	for padding := m.Hash; len(b) < size; {
+		padding = runhash.Mix(padding, uint64(len(b)))
+		b = append(b, byte(padding))
 	}
 	return b
 }
 
-// Load replaces the state by a saved one, and says what is wrong if it is none.
+// Load replaces the state with a snapshot. If the snapshot is invalid, the result says what is wrong.
 func (m *Machine) Load(b []byte) statemachine.Damage {
 	if len(b) < imageHeader || len(b) < snapshotBytes(b) {
 		return statemachine.Truncated
@@ -137,5 +138,5 @@ func (m *Machine) Load(b []byte) statemachine.Damage {
 	return m.sessions.Load(b[imageHeader:snapshotBytes(b)])
 }
 
-// snapshotBytes is the length of a saved state without what follows it.
+// snapshotBytes returns the length of the snapshot that b begins with, without padding or any other data that follows.
 func snapshotBytes(b []byte) int { return imageHeader + int(binary.LittleEndian.Uint32(b[16:])) }

@@ -8,21 +8,21 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A RecordingMachine is the state machine of a scenario or a custom workload on one server, with
-// all that it has applied.
+// A RecordingMachine wraps the state machine of a scenario or a custom workload on one server, and records the entries
+// that the state machine has applied.
 type RecordingMachine struct {
 	Machine statemachine.Machine
 	Entries []contract.Applied
 }
 
-// Apply takes the next committed entry.
+// Apply applies and records the next committed entry.
 func (m *RecordingMachine) Apply(e *raft.Entry) {
-	a := contract.Applied{Index: uint64(e.Index)}
+	applied := contract.Applied{Index: uint64(e.Index)}
 	if e.Kind == raft.Command {
-		a.Command = slices.Clone(e.Data)
-		a.Response = slices.Clone(m.Machine.Apply(e.Index, e.Data))
+		applied.Command = slices.Clone(e.Data)
+		applied.Response = slices.Clone(m.Machine.Apply(e.Index, e.Data))
 	}
-	m.Entries = append(m.Entries, a)
+	m.Entries = append(m.Entries, applied)
 }
 
 // Save appends the state to a snapshot.
@@ -32,14 +32,14 @@ func (m *RecordingMachine) Save(state []byte) []byte {
 	return state[:size+m.Machine.Save(state[size:cap(state)])]
 }
 
-// Load replaces the state by a snapshot's, which stands behind that of the server's
-// own machine.
+// Load restores the state from a snapshot, and forgets the recorded entries. The snapshot begins with the state of the
+// server's [Machine], which Load skips.
 func (m *RecordingMachine) Load(state []byte) statemachine.Damage {
 	m.Entries = m.Entries[:0]
 	return m.Machine.Load(state[snapshotBytes(state):])
 }
 
-// At is what was applied at an index, or nil.
+// At returns the record of the entry at an index, or nil if there is no such record.
 func (m *RecordingMachine) At(index raft.Index) *contract.Applied {
 	if len(m.Entries) == 0 || uint64(index) < m.Entries[0].Index {
 		return nil

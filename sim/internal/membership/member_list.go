@@ -2,40 +2,48 @@ package membership
 
 import "github.com/driftless-raft/driftless/raft"
 
-// Voters are a configuration's voters.
+// Voters returns a configuration's voters.
 func Voters(c *raft.Configuration) []raft.Member {
-	r := List(c)
-	return r.Voters[:r.VoterCount]
+	list := List(c)
+	return list.Voters[:list.VoterCount]
 }
 
-// A MemberList is a configuration as an operator edits it: two lists of members.
+// A MemberList is a configuration in the form in which an operator edits it: a list of voters and a list of learners.
 type MemberList struct {
-	Voters                   [raft.MaxMembers]raft.Member
-	Learners                 [raft.MaxMembers]raft.Member
-	VoterCount, LearnerCount int // how many there are of each
+	Voters       [raft.MaxMembers]raft.Member
+	Learners     [raft.MaxMembers]raft.Member
+	VoterCount   int // the number of elements of Voters that are in use
+	LearnerCount int // the number of elements of Learners that are in use
 }
 
-// List lists a configuration's members.
+// List returns a configuration's voters and learners. It leaves out members that are only outgoing voters.
 func List(c *raft.Configuration) MemberList {
-	var r MemberList
+	var list MemberList
+	// A MemberSet has a bit for each slot, and rest &= rest - 1 clears the lowest bit that is set.
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		slot := FirstSlot(rest)
 		if c.Voters>>slot&1 != 0 {
-			r.AddVoter(c.Members[slot])
+			list.AddVoter(c.Members[slot])
 		} else if c.Learners>>slot&1 != 0 {
-			r.AddLearner(c.Members[slot])
+			list.AddLearner(c.Members[slot])
 		}
 	}
-	return r
+	return list
 }
 
 // AddVoter adds a voter at the end.
-func (l *MemberList) AddVoter(m raft.Member) { l.Voters[l.VoterCount] = m; l.VoterCount++ }
+func (l *MemberList) AddVoter(m raft.Member) {
+	l.Voters[l.VoterCount] = m
+	l.VoterCount++
+}
 
 // AddLearner adds a learner at the end.
-func (l *MemberList) AddLearner(m raft.Member) { l.Learners[l.LearnerCount] = m; l.LearnerCount++ }
+func (l *MemberList) AddLearner(m raft.Member) {
+	l.Learners[l.LearnerCount] = m
+	l.LearnerCount++
+}
 
-// DropVoter removes a voter by its place.
+// DropVoter removes and returns the voter at index i.
 func (l *MemberList) DropVoter(i int) raft.Member {
 	m := l.Voters[i]
 	copy(l.Voters[i:], l.Voters[i+1:l.VoterCount])
@@ -43,7 +51,7 @@ func (l *MemberList) DropVoter(i int) raft.Member {
 	return m
 }
 
-// DropLearner removes a learner by its place.
+// DropLearner removes and returns the learner at index i.
 func (l *MemberList) DropLearner(i int) raft.Member {
 	m := l.Learners[i]
 	copy(l.Learners[i:], l.Learners[i+1:l.LearnerCount])
@@ -66,7 +74,7 @@ func (l *MemberList) Has(id raft.ID) bool {
 	return false
 }
 
-// Configuration is the configuration to ask a leader for.
+// Configuration converts the list to a configuration that can be passed to Driver.Change.
 func (l *MemberList) Configuration() raft.Configuration {
 	var c raft.Configuration
 	for i := range l.VoterCount {

@@ -1,4 +1,5 @@
-// Package membership counts quorums and lists members, without relying on how the core does it.
+// Package membership counts quorums and lists members. It does not use the core's code for quorums, so that a bug in
+// that code can't hide from the checks.
 package membership
 
 import (
@@ -14,12 +15,13 @@ func IsQuorum(set raft.MemberSet, c *raft.Configuration) bool {
 	return Majority(set, c.Voters) && (c.Outgoing == 0 || Majority(set, c.Outgoing))
 }
 
-// Majority reports whether a set holds more than half of some slots.
+// Majority reports whether set contains more than half of the slots in of.
 func Majority(set, of raft.MemberSet) bool {
 	return 2*bits.OnesCount16(uint16(set&of)) > bits.OnesCount16(uint16(of))
 }
 
-// SameSlots reports whether two sets hold the same members in the same slots.
+// SameSlots reports whether the set inA of configuration a and the set inB of configuration b consist of the same
+// slots, with the same member in each slot.
 func SameSlots(a, b *raft.Configuration, inA, inB raft.MemberSet) bool {
 	if inA != inB {
 		return false
@@ -32,8 +34,8 @@ func SameSlots(a, b *raft.Configuration, inA, inB raft.MemberSet) bool {
 	return true
 }
 
-// Describe shows a configuration by the ids of its members, in braces.
+// Describe formats a configuration as the IDs of its members, in braces.
 func Describe(c *raft.Configuration) string { return "{" + trace.MembersOf(c) + "}" }
 
-// FirstSlot is the lowest slot in a set that is not empty.
+// FirstSlot returns the lowest slot in a set, which must not be empty.
 func FirstSlot(s raft.MemberSet) int { return bits.TrailingZeros16(uint16(s)) }

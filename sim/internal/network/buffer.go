@@ -5,40 +5,43 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// TicketShift is where, in a deliver event's value, its ticket begins.
+// TicketShift is the position of the ticket in the value of a Deliver event. The lower bits hold the packet's handle.
 const TicketShift = 32
 
-// A Buffer is the bounded memory of a link, with a place for each message under way.
-// When it is full, a new message replaces a random one. The arrival event of the replaced
-// message stays in the queue; its ticket, which names the place and how often it was taken,
-// shows that it was replaced.
+// A Buffer limits the number of messages in flight on a link, each of which occupies one place. When the buffer is
+// full, a new message evicts a random message.
+//
+// The evicted message's Deliver event stays in the queue, so each event carries a ticket, which names a place and that
+// place's generation. A ticket with an old generation shows that its message was evicted.
 type Buffer struct {
-	taken  uint32 // the places in use
-	issues [options.LinkCapacityMax]uint16
+	taken       uint32                          // has a bit for each place that is in use
+	generations [options.LinkCapacityMax]uint16 // counts how often each place was taken
 }
 
+// A ticket holds the place in its lowest byte, and the generation in the next two bytes. ticketValid is set in every
+// ticket, so that zero can mean that a message has no ticket.
 const ticketValid = 1 << 31
 
-// Add gives a message one of so many places and returns its ticket, which is not zero.
-func (b *Buffer) Add(t *decisions.Source, capacity uint8) uint64 {
-	place := t.Draw(uint64(capacity))
+// Add gives a message one of the first capacity places, and returns the message's ticket.
+func (b *Buffer) Add(source *decisions.Source, capacity uint8) uint64 {
+	place := source.Draw(uint64(capacity))
 	if b.taken != 1<<capacity-1 {
 		for b.taken>>place&1 != 0 {
 			place = (place + 1) % uint64(capacity)
 		}
 	}
 	b.taken |= 1 << place
-	b.issues[place]++
-	return ticketValid | uint64(b.issues[place])<<8 | place
+	b.generations[place]++
+	return ticketValid | uint64(b.generations[place])<<8 | place
 }
 
-// Remove frees the place of a message that arrives. It returns false if the message was replaced.
+// Remove frees the place of a message that arrives. It returns false if the message was evicted.
 func (b *Buffer) Remove(ticket uint64) bool {
 	if ticket == 0 {
 		return true
 	}
 	place := ticket & 0xff
-	if b.issues[place] != uint16(ticket>>8) {
+	if b.generations[place] != uint16(ticket>>8) {
 		return false
 	}
 	b.taken &^= 1 << place

@@ -2,23 +2,24 @@ package network
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A Flapping takes a link down and up at equal intervals, until a time.
+// A Flapping makes a link go down and up at regular intervals.
 type Flapping struct {
 	Until  uint64
-	Period uint64
+	Period uint64 // how long the link stays down, and how long it stays up
 }
 
 // Down reports whether a flapping link is down.
-func (f *Flapping) Down(now uint64) bool { return now < f.Until && (f.Until-now)/f.Period&1 == 0 }
+func (f *Flapping) Down(now uint64) bool {
+	return now < f.Until && ((f.Until-now)/f.Period)%2 == 0
+}
 
-// A Filter takes messages of some kinds off the links between some servers, or
-// holds them up, until a time.
+// A Filter drops or holds back the messages of some kinds between some servers, until the time Until.
 type Filter struct {
-	Kinds uint32 // bits
-	From  uint32 // bits of slots
-	To    uint32
+	Kinds uint32 // a bit for each affected raft.MessageKind
+	From  uint32 // a bit for the slot of each affected sender
+	To    uint32 // a bit for the slot of each affected receiver
 	Until uint64
-	Hold  bool
+	Hold  bool // holds the messages back instead of dropping them
 }
 
 // Matches reports whether the filter applies to a message.

@@ -1,6 +1,5 @@
-// Package network is the state of the simulated network: its links, the messages under way, and
-// what is wrong with them. Whether a message is dropped, delayed or duplicated is decided in
-// sim/internal/cluster/message_delivery.go.
+// Package network holds the state of the simulated network: its links, the messages in flight, and the current faults.
+// Whether a message is dropped, delayed or duplicated is decided in sim/internal/cluster/message_delivery.go.
 package network
 
 import "github.com/driftless-raft/driftless/sim/internal/options"
@@ -8,21 +7,21 @@ import "github.com/driftless-raft/driftless/sim/internal/options"
 // InFlightMax is the number of messages in flight that counts as a message storm.
 const InFlightMax = 5000
 
-// HeldMax is how many messages may be under way for a filter to hold up more.
+// HeldMax is the number of messages in flight beyond which a filter holds back no more messages.
 const HeldMax = 500
 
-// A Link is one direction between two servers.
+// A Link carries messages from one server to another, in one direction.
 type Link struct {
 	Cut          bool
-	StalledUntil uint64 // nothing arrives before this time
-	Latest       uint64 // when the last message arrives, where order is kept
+	StalledUntil uint64 // newly sent messages do not arrive before this time
+	Latest       uint64 // with Options.InOrder, the arrival time of the message that was sent last
 	Flapping     Flapping
 	Buffer       Buffer
 }
 
 // A Network is the links between all servers and the messages in flight.
 type Network struct {
-	Links   [options.ServersMax][options.ServersMax]Link
+	Links   [options.ServersMax][options.ServersMax]Link // indexed by the slots of the sender and the receiver
 	Packets packets
 	Filter  Filter
 }
@@ -34,7 +33,7 @@ func (n *Network) Reset() {
 	n.Filter = Filter{}
 }
 
-// Heal joins what a partition has cut.
+// Heal restores all links that are cut.
 func (n *Network) Heal() {
 	for from := range n.Links {
 		for to := range n.Links[from] {
@@ -43,7 +42,7 @@ func (n *Network) Heal() {
 	}
 }
 
-// EndFaults ends all faults of the network. What was held up stays on its way.
+// EndFaults ends all partitions, filters and flapping. Messages that were held back still arrive late.
 func (n *Network) EndFaults() {
 	n.Heal()
 	n.Filter = Filter{}
@@ -54,7 +53,7 @@ func (n *Network) EndFaults() {
 	}
 }
 
-// Cuts are the links that are cut.
+// Cuts returns the cut links among the first count servers, as pairs of the sender's and the receiver's ID.
 func (n *Network) Cuts(count int) [][2]uint32 {
 	var cuts [][2]uint32
 	for from := range count {

@@ -6,21 +6,21 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// A Packet is a message on its way, with a copy of what travels with it. Packets
-// are pooled: duplicates share one.
+// A Packet is a message in flight, with its own copy of the payload. Packets are reused through a pool, and the
+// duplicates of a message share one packet.
 type Packet struct {
-	Number        uint64 // counting all messages sent
+	Number        uint64 // the message's position among all messages sent in the run
 	Message       raft.Message
 	Payload       raft.Payload
 	entries       []raft.Entry
 	bytes         []byte
 	Configuration raft.Configuration
 	snapshot      raft.Snapshot
-	References    int
-	Report        oldcopy.Report // of the sender's store
+	References    int            // the number of queued deliveries that use the packet
+	Report        oldcopy.Report // what the sender reports about its store, for detecting a rolled-back disk
 }
 
-// packets is the pool.
+// packets is a pool of packets. A packet's handle is its index in All.
 type packets struct {
 	All  []*Packet
 	free []uint32
@@ -33,10 +33,10 @@ func (p *packets) reset() {
 	}
 }
 
-// InFlight is the number of packets in use.
+// InFlight returns the number of packets in use.
 func (p *packets) InFlight() int { return len(p.All) - len(p.free) }
 
-// Copy puts a message and its payload into an unused packet.
+// Copy copies a message and its payload into an unused packet, and returns the packet's handle.
 func (p *packets) Copy(m *raft.Message, payload *raft.Payload) uint32 {
 	if len(p.free) == 0 {
 		p.free = append(p.free, uint32(len(p.All)))
@@ -44,24 +44,24 @@ func (p *packets) Copy(m *raft.Message, payload *raft.Payload) uint32 {
 	}
 	handle := p.free[len(p.free)-1]
 	p.free = p.free[:len(p.free)-1]
-	k := p.All[handle]
-	k.References = 0
-	k.Message = *m
-	k.Message.After = 0 // does not travel
-	k.fill(payload)
+	packet := p.All[handle]
+	packet.References = 0
+	packet.Message = *m
+	packet.Message.After = 0 // This field is local to the sender, and is not sent over the network.
+	packet.fill(payload)
 	return handle
 }
 
-// Release lets go of one reference.
+// Release drops one reference to a packet, and returns the packet to the pool if no reference is left.
 func (p *packets) Release(handle uint32) {
-	k := p.All[handle]
-	k.References--
-	if k.References <= 0 {
+	packet := p.All[handle]
+	packet.References--
+	if packet.References <= 0 {
 		p.free = append(p.free, handle)
 	}
 }
 
-// fill copies a payload, so that the packet shares no memory.
+// fill copies a payload into the packet, so that the packet shares no memory with the sender.
 func (p *Packet) fill(payload *raft.Payload) {
 	p.Payload = raft.Payload{}
 	p.entries = p.entries[:0]
@@ -94,7 +94,8 @@ func (p *Packet) fillEntries(entries []raft.Entry) {
 		p.bytes = append(p.bytes, e.Data...)
 		e.Data = p.bytes[start:len(p.bytes):len(p.bytes)]
 		if e.Configuration != nil {
-			p.Configuration = *e.Configuration // only the last of an Append is one
+			// One copy is enough, because only the last entry of an Append can be a configuration.
+			p.Configuration = *e.Configuration
 			e.Configuration = &p.Configuration
 		}
 		p.entries = append(p.entries, e)
@@ -102,11 +103,11 @@ func (p *Packet) fillEntries(entries []raft.Entry) {
 	p.Payload.Entries = p.entries
 }
 
-// TransferTime is how long a message takes on a link for its size alone.
+// TransferTime returns the delay that the link's limited bandwidth adds to the message, in nanoseconds.
 func (p *Packet) TransferTime(o *options.Options) uint64 {
 	if o.LinkBandwidth == 0 {
 		return 0
 	}
-	const head = 64
-	return (head + uint64(len(p.bytes))) * options.Millisecond / uint64(o.LinkBandwidth)
+	const headerBytes = 64
+	return (headerBytes + uint64(len(p.bytes))) * options.Millisecond / uint64(o.LinkBandwidth)
 }

@@ -187,7 +187,7 @@ func (o *Options) useLogStore(random *decisions.Source) {
 	o.Store = LogStore
 	o.Reserve = ReserveMin
 	o.LogCacheBytes = uint32(pick(random, 1, 1, 8<<10, 1<<20))
-	// The delays are shorter than those of a QueueStore, because a write can take several syncs.
+	// The longest delay is lower than for a QueueStore, because a single write can take several syncs.
 	o.DiskDelayMin = pick(random, 10_000, Millisecond)
 	o.DiskDelayMax = o.DiskDelayMin + o.ElectionTimeout/pick(random, 8, 20, 100)
 	o.DiskFailures = 0

@@ -85,7 +85,7 @@ type Options struct {
 
 	// These options describe the servers' clocks. Drift is in parts per million.
 	ClockErrorPPM  uint32 // the bound on drift that nodes are configured with
-	ClockExcessPPM uint32 // the actual drift beyond that bound; lease reads are then checked as stale reads
+	ClockExcessPPM uint32 // the actual drift beyond ClockErrorPPM; lease reads are then checked as stale reads
 	// ClockSlewPPM, if not 0, is the actual drift, whatever bound the nodes are configured with. ClockDrifts then
 	// isolates the leader, and lease reads must still be linearizable.
 	ClockSlewPPM      uint32
@@ -105,8 +105,8 @@ type Options struct {
 	LongDelays           uint32 // the chance that a delay is quadrupled, which can happen repeatedly
 	InOrder              bool   // makes each link deliver messages in the order in which they were sent
 	ApplyDelay           uint64 // the longest time between committing an entry and applying it
-	DiskDelayMin         uint64 // the shortest time that a write to an asynchronous store takes to become durable
-	DiskDelayMax         uint64 // the longest time that such a write takes
+	DiskDelayMin         uint64 // the shortest duration of a QueueStore's write or a LogStore's sync
+	DiskDelayMax         uint64 // the longest duration of a QueueStore's write or a LogStore's sync
 
 	// About once per FaultEvery, a random fault begins. Unless a comment says otherwise, each option in this group is
 	// the weight of a fault in that random choice.

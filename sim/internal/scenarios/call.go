@@ -14,7 +14,7 @@ import (
 type call struct {
 	cluster  *scenarioCluster
 	server   *cluster.Server
-	boot     uint32
+	boot     uint32 // the server's boot number when the request was made
 	request  contract.Request
 	proposal workload.Proposal
 	query    workload.Query
@@ -27,23 +27,23 @@ func (c *call) Reply() contract.Reply { return c.reply }
 // Ask implements [contract.Cluster].
 func (c *scenarioCluster) Ask(number int, request contract.Request) contract.Call {
 	s := c.server(number)
-	k := &call{cluster: c, server: s, boot: s.Boot, request: request}
+	pending := &call{cluster: c, server: s, boot: s.Boot, request: request}
 	switch {
 	case !s.Up:
-		k.refuse(contract.Unreachable, "the server is down")
+		pending.refuse(contract.Unreachable, "the server is down")
 	case s.PausedUntil > c.simulation.Now:
-		k.reply = contract.Reply{Outcome: contract.Unknown, Text: "the server does not answer"}
+		pending.reply = contract.Reply{Outcome: contract.Unknown, Text: "the server does not answer"}
 	default:
 		c.attempt(func() {
-			k.start()
+			pending.start()
 			s.AfterDriverCall()
 		})
 	}
-	k.poll()
-	if k.reply.Outcome == contract.Pending {
-		c.open = append(c.open, k)
+	pending.poll()
+	if pending.reply.Outcome == contract.Pending {
+		c.open = append(c.open, pending)
 	}
-	return k
+	return pending
 }
 
 // start passes the request to the driver.
@@ -69,7 +69,7 @@ func (c *call) refuse(reason contract.Reason, text string) {
 	c.reply = contract.Reply{Outcome: contract.Refused, Reason: reason, Text: text}
 }
 
-// replyWith answers a request that is done once it has begun.
+// replyWith completes the call with the driver's immediate result, which is either success or a refusal.
 func (c *call) replyWith(refusal raft.Refusal) {
 	if refusal.Code == raft.OK {
 		c.reply = contract.Reply{Outcome: contract.Done}
@@ -79,7 +79,7 @@ func (c *call) replyWith(refusal raft.Refusal) {
 	c.reply.Leader = int(c.server.Driver.Node().Leader().ID)
 }
 
-// reasons are the codes' meanings to a scenario; the rest are contract.Other.
+// reasons translates the core's refusal codes for package contract. All other codes become contract.Other.
 var reasons = map[raft.Code]contract.Reason{
 	raft.NotLeader: contract.NotLeader, raft.NoLeader: contract.NotLeader, raft.NoRoom: contract.Busy,
 	raft.TooMuchUncommitted: contract.Busy, raft.Transferring: contract.Busy, raft.ChangePending: contract.ChangePending,
@@ -89,39 +89,39 @@ var reasons = map[raft.Code]contract.Reason{
 }
 
 func (c *call) propose() {
-	w := &c.cluster.simulation
-	w.Workload.Batch[0] = raft.Entry{Data: c.request.Body}
-	index, term, refusal := c.server.Driver.Propose(w.Workload.Batch[:1])
+	sim := &c.cluster.simulation
+	sim.Workload.Batch[0] = raft.Entry{Data: c.request.Body}
+	index, term, refusal := c.server.Driver.Propose(sim.Workload.Batch[:1])
 	if refusal.Code != raft.OK {
 		c.replyWith(refusal)
 		return
 	}
-	c.proposal = workload.Proposal{Index: index, Term: term, At: w.Now}
+	c.proposal = workload.Proposal{Index: index, Term: term, At: sim.Now}
 }
 
 func (c *call) read() {
-	w := &c.cluster.simulation
+	sim := &c.cluster.simulation
 	mode := [...]raft.ReadMode{raft.Linearizable, raft.Lease, raft.Stale}[c.request.Mode]
 	point, refusal := c.server.Driver.Read(mode)
 	if refusal.Code != raft.OK {
 		c.replyWith(refusal)
 		return
 	}
-	c.query = workload.Query{Point: point, At: w.Now}
+	c.query = workload.Query{Point: point, At: sim.Now}
 	switch mode {
 	case raft.Lease:
-		w.Invariants.CheckLease(c.server)
+		sim.Invariants.CheckLease(c.server)
 		fallthrough
 	case raft.Linearizable:
-		c.query.Floor = w.Invariants.Acked
+		c.query.Floor = sim.Invariants.Acked
 	case raft.Stale:
 	}
 }
 
-// compact takes a snapshot and cuts the log at it.
+// compact takes a snapshot, and compacts the log up to the snapshot's index.
 func (c *call) compact() {
 	s := c.server
-	w := &c.cluster.simulation
+	sim := &c.cluster.simulation
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if stored.Snapshot.Index == s.Machine.Index {
@@ -129,18 +129,18 @@ func (c *call) compact() {
 		return
 	}
 	var taken raft.Snapshot
-	w.SnapshotBuffer = s.Save(w.SnapshotBuffer[:0])
-	if !s.Disk.TakeSnapshot(s.Machine.Index, w.SnapshotBuffer, &taken) {
-		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.SnapshotBuffer))
+	sim.SnapshotBuffer = s.Save(sim.SnapshotBuffer[:0])
+	if !s.Disk.TakeSnapshot(s.Machine.Index, sim.SnapshotBuffer, &taken) {
+		sim.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(sim.SnapshotBuffer))
 		return
 	}
 	if s.Disk.Wal != nil {
-		s.Disk.Drain() // a server waits for it
+		s.Disk.Drain() // A real server also waits until the snapshot is durable.
 	}
 	c.replyWith(s.Driver.Compact(&taken, taken.Index))
 }
 
-// member is a member as the core names it; the zero member, if it is none.
+// member converts a member from the form of package contract to the form of the core. Server 0 becomes the zero member.
 func (c *call) member(m contract.Member) raft.Member {
 	if m.Server == 0 {
 		return raft.Member{}
@@ -148,26 +148,27 @@ func (c *call) member(m contract.Member) raft.Member {
 	return c.cluster.incarnations[m.Server-1][m.Life]
 }
 
-// configuration is the one asked for.
+// configuration returns the configuration that the request asks for.
 func (c *call) configuration() raft.Configuration {
-	var r membership.MemberList
+	var list membership.MemberList
 	for _, m := range c.request.Voters {
-		r.AddVoter(c.member(m))
+		list.AddVoter(c.member(m))
 	}
 	for _, m := range c.request.Learners {
-		r.AddLearner(c.member(m))
+		list.AddLearner(c.member(m))
 	}
-	return r.Configuration()
+	return list.Configuration()
 }
 
-// poll sees what has become of the calls that wait.
+// poll updates the replies of all open calls, and forgets the calls that are complete.
 func (c *scenarioCluster) poll() {
-	for _, k := range c.open {
-		k.poll()
+	for _, pending := range c.open {
+		pending.poll()
 	}
-	c.open = slices.DeleteFunc(c.open, func(k *call) bool { return k.reply.Outcome != contract.Pending })
+	c.open = slices.DeleteFunc(c.open, func(pending *call) bool { return pending.reply.Outcome != contract.Pending })
 }
 
+// poll sets the call's reply if the outcome has become known.
 func (c *call) poll() {
 	s := c.server
 	switch {
@@ -186,7 +187,7 @@ func (c *call) pollProposal() {
 	s := c.server
 	p := &c.proposal
 	fate := s.Driver.Node().Fate(p.Index, p.Term)
-	if fate == raft.Pending || fate == raft.Committed && s.Machine.Index < p.Index {
+	if fate == raft.Pending || (fate == raft.Committed && s.Machine.Index < p.Index) {
 		return
 	}
 	c.cluster.simulation.Invariants.CheckFate(s, p.Index, p.Term, fate)

@@ -16,20 +16,19 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Runner runs the contract's scenarios on the real core and driver, on simulated machines with
-// only the faults that a scenario injects. All invariants are checked at every event; a failure
-// ends the scenario.
+// A Runner runs the scenarios of the conformance suite on the real core and driver, on simulated servers that have only
+// the faults that a scenario injects. All invariants are checked at every event, and a violation ends the scenario.
 type Runner struct {
 	Store options.StoreKind
-	Seed  uint64 // of all delays, election timeouts, and what a crash leaves on a disk
+	Seed  uint64 // determines all delays, the election timeouts, and what a crash leaves on a disk
 
-	Blind bool // ignore broken invariants, to see what the scenarios notice by themselves
+	Blind bool // ignores violated invariants, to show which bugs the scenarios detect by themselves
 }
 
 // Name implements [contract.Runner].
 func (r Runner) Name() string { return "sim, " + r.Store.String() }
 
-// Version implements [contract.Runner]: the fingerprint of the core.
+// Version implements [contract.Runner]. It returns the fingerprint of the core.
 func (r Runner) Version() string { return "core " + raft.Fingerprint }
 
 // Lacks implements [contract.Runner].
@@ -61,25 +60,26 @@ func (r Runner) Start(setup contract.Setup) (contract.Cluster, error) {
 type scenarioCluster struct {
 	simulation   simulation.Simulation
 	blind        bool
-	incarnations [][]raft.Member // of each server, the members it has been
-	open         []*call
+	incarnations [][]raft.Member // for each server, its identities so far; every wipe adds an identity
+	open         []*call         // the calls that still wait for their replies
 }
 
-// attempt does something to the cluster. A panic is a failure of the run.
+// attempt calls do, and turns a panic into a failure of the run, or into a crash if the panic comes from a crash point.
 func (c *scenarioCluster) attempt(do func()) {
 	defer c.ignoreIfBlind()
 	defer c.simulation.RecoverPanic()
 	do()
 }
 
-// ignoreIfBlind lets a blind cluster continue although an invariant is broken.
+// ignoreIfBlind clears a violated invariant if [Runner.Blind] is set. It keeps a failed assertion or a busy loop,
+// because the run can't continue after those.
 func (c *scenarioCluster) ignoreIfBlind() {
 	if f := c.simulation.Failure; c.blind && f != nil && f.Rule != "assertion" && f.Rule != "busy-loop" {
 		c.simulation.Failure = nil
 	}
 }
 
-// invariantError is the broken invariant, as an error.
+// invariantError returns the violated invariant as an error, or nil if all invariants have held.
 func (c *scenarioCluster) invariantError() error {
 	if f := c.simulation.Failure; f != nil {
 		return fmt.Errorf("the oracle %s: %s", f.Rule, f.What)
@@ -89,9 +89,9 @@ func (c *scenarioCluster) invariantError() error {
 
 // Pass implements [contract.Cluster].
 func (c *scenarioCluster) Pass(length contract.Span) error {
-	w := &c.simulation
-	for end := w.Now + c.nanoseconds(length); w.Now < end; {
-		w.Until(end)
+	sim := &c.simulation
+	for end := sim.Now + c.nanoseconds(length); sim.Now < end; {
+		sim.Until(end)
 		c.ignoreIfBlind()
 		c.poll()
 		c.ignoreIfBlind()
@@ -102,15 +102,15 @@ func (c *scenarioCluster) Pass(length contract.Span) error {
 	return nil
 }
 
-// nanoseconds is a length of time in nanoseconds.
+// nanoseconds converts a scenario's span of time, which is relative to the election timeout, to nanoseconds.
 func (c *scenarioCluster) nanoseconds(length contract.Span) uint64 {
 	return uint64(length) * c.simulation.Options.ElectionTimeout / uint64(contract.ElectionTimeout)
 }
 
-// server finds a server by its number.
+// server returns the server with the given number. Servers are numbered from 1.
 func (c *scenarioCluster) server(number int) *cluster.Server { return c.simulation.Servers[number-1] }
 
-// act does something to a server that must be up or down.
+// act calls do for a server. It returns an error instead if the server's state, up or down, differs from up.
 func (c *scenarioCluster) act(number int, up bool, do func(*cluster.Server)) error {
 	s := c.server(number)
 	if s.Up != up {
@@ -188,7 +188,7 @@ func (c *scenarioCluster) Disturb(d contract.Disturbance) error {
 
 var errUnreachable = errors.New("down or paused")
 
-// reachable finds a server that answers.
+// reachable returns the server with the given number, or an error if that server is down or paused.
 func (c *scenarioCluster) reachable(number int) (*cluster.Server, error) {
 	s := c.server(number)
 	if !s.Up || s.PausedUntil > c.simulation.Now {
@@ -224,14 +224,14 @@ var roles = [...]contract.Role{
 	raft.Leader: contract.Leader, raft.Stopped: contract.Stopped,
 }
 
-// member is a member as the contract names it.
+// member converts a member from the form of the core to the form of package contract.
 func (c *scenarioCluster) member(m raft.Member) contract.Member {
 	return contract.Member{Server: int(m.ID), Life: slices.Index(c.incarnations[m.ID-1], m)}
 }
 
 func (c *scenarioCluster) members(configuration *raft.Configuration, set raft.MemberSet) []contract.Member {
 	var list []contract.Member
-	for ; set != 0; set &= set - 1 {
+	for ; set != 0; set &= set - 1 { // Each iteration removes the lowest slot from the set.
 		list = append(list, c.member(configuration.Members[membership.FirstSlot(set)]))
 	}
 	return list

@@ -13,13 +13,13 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Counterfactual is a rerun of a shrunk failure with one change. If no rule breaks then, the
-// changed thing was necessary for the failure.
+// A Counterfactual is a rerun of a shrunk failure with one change. If the rerun violates no invariant, the changed step
+// was necessary for the failure.
 type Counterfactual struct {
 	Step    uint64         // the step that is changed
 	What    string         // a description of the change
-	Message *trace.Message // that arrives, although it was lost; or nil
-	Rule    string         // that breaks all the same, or another in its place; empty: none does
+	Message *trace.Message // the lost message that the rerun delivers, or nil
+	Rule    string         // the invariant that the rerun violates, or "" if all invariants hold
 
 	actions []trace.Action
 }
@@ -37,23 +37,26 @@ func Reopen(t *trace.Tape) (*ShrunkFailure, error) {
 	if result.Failure == nil {
 		return nil, errors.New("no rule breaks")
 	}
-	s := &ShrunkFailure{Seed: t.Seed, Options: options.Released(), Actions: t.Actions, Failure: *result.Failure, Hash: result.Hash, Steps: len(t.Actions) - 1}
+	s := &ShrunkFailure{
+		Seed: t.Seed, Options: options.Released(), Actions: t.Actions,
+		Failure: *result.Failure, Hash: result.Hash, Steps: len(t.Actions) - 1,
+	}
 	s.writeStory()
 	return s, nil
 }
 
-// Counterfactuals performs the actions again and again: without each of them, and with
-// each message that was lost, until the context ends.
-func (s *ShrunkFailure) Counterfactuals(c context.Context) []Counterfactual {
-	var w simulation.Simulation
+// Counterfactuals reruns the failure once without each action, and once for each lost message with that message
+// delivered. It stops early if the context ends.
+func (s *ShrunkFailure) Counterfactuals(ctx context.Context) []Counterfactual {
+	var sim simulation.Simulation
 	var all []Counterfactual
 	try := func(step int, what string, arrives *trace.Message, actions []trace.Action) {
-		if c.Err() != nil {
+		if ctx.Err() != nil {
 			return
 		}
-		w.Perform(options.Internal(&s.Options), actions)
+		sim.Perform(options.Internal(&s.Options), actions)
 		tried := Counterfactual{Step: uint64(step), What: what, Message: arrives, actions: actions}
-		if f := w.Failure; f != nil {
+		if f := sim.Failure; f != nil {
 			tried.Rule = f.Rule
 		}
 		all = append(all, tried)
@@ -77,7 +80,8 @@ func (s *ShrunkFailure) Counterfactuals(c context.Context) []Counterfactual {
 	return all
 }
 
-// omission describes the absence of an action, or returns "" if omitting it explains nothing.
+// omission describes in words what it means to omit an action. It returns "" if omitting the action would explain
+// nothing.
 func omission(a *trace.Action) string {
 	switch a.Kind {
 	case events.Names[events.Deliver]:
@@ -100,12 +104,12 @@ func omission(a *trace.Action) string {
 	return ""
 }
 
-// lost are the events in which messages left that never arrived, but for those of the last
-// step, which can't matter any more.
+// lost returns the send events of the messages that never arrived. It leaves out the messages of the last step, because
+// they can't affect the failure any more.
 func (s *ShrunkFailure) lost() []trace.Event {
 	var sent []trace.Event
-	var w simulation.Simulation
-	w.Emit = func(e *trace.Event) {
+	var sim simulation.Simulation
+	sim.Emit = func(e *trace.Event) {
 		switch {
 		case e.Kind == trace.Send && e.Step > 0 && e.Step < uint64(s.Steps):
 			sent = append(sent, *e)
@@ -113,13 +117,13 @@ func (s *ShrunkFailure) lost() []trace.Event {
 			sent = slices.DeleteFunc(sent, func(left trace.Event) bool { return left.Message.ID == e.Message.ID })
 		}
 	}
-	w.Perform(options.Internal(&s.Options), s.Actions)
+	sim.Perform(options.Internal(&s.Options), s.Actions)
 	return sent
 }
 
-// Nearest returns the recording of the passing counterfactual closest to the failure, or nil. It
-// prefers delivering a lost message, because omitting an action also removes its consequences,
-// and then the latest change.
+// Nearest returns the recording of the counterfactual that is closest to the failure and violates no invariant, or nil
+// if there is none. It prefers a counterfactual that delivers a lost message, because omitting an action also removes
+// the action's consequences. Among equals, it prefers the latest change.
 func (s *ShrunkFailure) Nearest(all []Counterfactual) *trace.Tape {
 	holds := slices.DeleteFunc(slices.Clone(all), func(c Counterfactual) bool { return c.Rule != "" || c.Step == uint64(s.Steps) })
 	if len(holds) == 0 {
@@ -127,6 +131,7 @@ func (s *ShrunkFailure) Nearest(all []Counterfactual) *trace.Tape {
 	}
 	nearest := slices.MaxFunc(holds, func(a, b Counterfactual) int {
 		if (a.Message != nil) != (b.Message != nil) {
+			// The counterfactual that delivers a message has more actions.
 			return cmp.Compare(len(a.actions), len(b.actions))
 		}
 		return cmp.Compare(a.Step, b.Step)

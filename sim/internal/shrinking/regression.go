@@ -6,12 +6,13 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Regression is the source of a Go test that fails as long as the rule is broken,
-// ready to be put into a file of its own anywhere in this module.
+// Regression returns the source of a Go test that fails as long as the invariant is violated. The source is a complete
+// file for the directory sim.
 func (s *ShrunkFailure) Regression() string {
 	var b strings.Builder
 	b.WriteString("package sim_test\n\nimport (\n\t\"testing\"\n\n\t\"github.com/driftless-raft/driftless/sim\"\n")
@@ -37,12 +38,12 @@ func (s *ShrunkFailure) Regression() string {
 	b.WriteString("\tif f := result.Failure; f != nil {\n\t\tt.Errorf(\"%s: %s\", f.Rule, f.What)\n\t}\n}\n")
 	source, err := format.Source([]byte(b.String()))
 	if err != nil {
-		return b.String() // which the compiler will explain
+		return b.String() // The compiler will explain what is wrong with the source.
 	}
 	return string(source)
 }
 
-// camel makes a rule's name a part of a Go name.
+// camel converts an invariant's name to camel case, for use in the name of a test.
 func camel(rule string) string {
 	var b strings.Builder
 	for word := range strings.SplitSeq(rule, "-") {
@@ -51,37 +52,42 @@ func camel(rule string) string {
 	return b.String()
 }
 
-// optionsLiteral writes the options that are not zero as fields of a Go literal.
+// optionsLiteral formats the options that are not zero as the fields of a Go literal. The fields have their released
+// names, so a comment adds the clear name where the two differ.
 func optionsLiteral(o *options.Released) string {
 	var b strings.Builder
 	value := reflect.ValueOf(o).Elem()
 	for i := range value.NumField() {
 		field := value.Field(i)
+		name := value.Type().Field(i).Name
 		switch {
 		case field.IsZero():
 		case field.Type() == reflect.TypeFor[options.StoreKind]():
-			fmt.Fprintf(&b, "\t\t%s: %d, // %v\n", value.Type().Field(i).Name, field.Uint(), field.Interface())
+			fmt.Fprintf(&b, "\t\t%s: %d, // %v\n", name, field.Uint(), field.Interface())
+		case simnames.Clear(name) != name:
+			fmt.Fprintf(&b, "\t\t%s: %v, // %s\n", name, field.Interface(), simnames.Clear(name))
 		default:
-			fmt.Fprintf(&b, "\t\t%s: %v,\n", value.Type().Field(i).Name, field.Interface())
+			fmt.Fprintf(&b, "\t\t%s: %v,\n", name, field.Interface())
 		}
 	}
 	return b.String()
 }
 
-// literal writes an action as a Go literal.
+// literal formats an action as a Go literal.
 func literal(a *trace.Action) string {
 	var fields []string
 	value := reflect.ValueOf(a).Elem()
 	for i := range value.NumField() {
 		if field := value.Field(i); !field.IsZero() {
-			fields = append(fields, fmt.Sprintf("%s: %#v", value.Type().Field(i).Name, plain(field)))
+			fields = append(fields, fmt.Sprintf("%s: %#v", value.Type().Field(i).Name, inDecimal(field)))
 		}
 	}
 	return "{" + strings.Join(fields, ", ") + "}"
 }
 
-// plain is a field as %#v writes numbers in decimal.
-func plain(field reflect.Value) any {
+// inDecimal converts a field to a type whose numbers %#v prints in decimal. Unsigned numbers would be printed in
+// hexadecimal.
+func inDecimal(field reflect.Value) any {
 	switch field.Kind() {
 	case reflect.Uint8, reflect.Uint64:
 		return int64(field.Uint())
@@ -92,7 +98,7 @@ func plain(field reflect.Value) any {
 	}
 }
 
-// choices are written in decimal, too.
+// choices is a list of choices that %#v prints in decimal.
 type choices []uint64
 
 // GoString implements [fmt.GoStringer].

@@ -1,5 +1,4 @@
-// Package shrinking leaves out of a failed run whatever the failure does not need, and explains the
-// rest.
+// Package shrinking reduces a failed run to the few events that the failure needs, and explains what is left.
 package shrinking
 
 import (
@@ -17,8 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A ShrunkFailure is a short list of actions that breaks the same rule as a run
-// that failed.
+// A ShrunkFailure is a short list of actions that violates the same invariant as a failed run.
 type ShrunkFailure struct {
 	Seed    uint64
 	Options options.Released
@@ -26,55 +24,56 @@ type ShrunkFailure struct {
 	// failure.
 	Actions []trace.Action
 	Failure rules.Failure
-	Hash    uint64 // of everything that happens
-	Steps   int    // actions after bootstrap
-	Replays int    // runs that it took to find
-	Story   string // what happens, in order, and why that breaks the rule
+	Hash    uint64 // the hash of all events of the shrunk run
+	Steps   int    // the number of actions after bootstrap
+	Replays int    // the number of runs that shrinking took
+	Story   string // describes what happens, step by step, and why that violates the invariant
 
-	full trace.Tape
+	full trace.Tape // the recording of the whole run
 }
 
 // Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
 // has passed or the context ends. It returns an error if the seed does not fail again in exactly
 // the same way, which means that the run is nondeterministic.
-func Shrink(c context.Context, failed *simulation.Result, limit time.Duration) (*ShrunkFailure, error) {
+func Shrink(ctx context.Context, failed *simulation.Result, limit time.Duration) (*ShrunkFailure, error) {
 	if failed.Options.Played {
 		return nil, errors.New("it was played by hand, and the seed does not determine the moves")
 	}
-	c, stop := context.WithTimeout(c, limit)
+	ctx, stop := context.WithTimeout(ctx, limit)
 	defer stop()
-	return shrink(c, new(simulation.Simulation), failed)
+	return shrink(ctx, new(simulation.Simulation), failed)
 }
 
-// shrink is Shrink with a given simulation.
-func shrink(c context.Context, w *simulation.Simulation, failed *simulation.Result) (*ShrunkFailure, error) {
-	w.Recorder = &simulation.Recorder{}
-	tape := decisions.Random(failed.Seed)
-	tape.Record = true
-	again := w.Run(failed.Seed, options.Internal(&failed.Options), tape)
+// shrink is like Shrink, but uses the given simulation, so that tests can add an invariant.
+func shrink(ctx context.Context, sim *simulation.Simulation, failed *simulation.Result) (*ShrunkFailure, error) {
+	sim.Recorder = &simulation.Recorder{}
+	source := decisions.Random(failed.Seed)
+	source.Record = true
+	again := sim.Run(failed.Seed, options.Internal(&failed.Options), source)
 	if again.Hash != failed.Hash || again.Failure == nil || again.Failure.Rule != failed.Failure.Rule {
 		return nil, fmt.Errorf("seed %d is not deterministic: its hash was %016x, and is %016x when it is run again",
 			failed.Seed, failed.Hash, again.Hash)
 	}
-	actions := w.Recorder.Actions
-	drawn := w.Recorder.Heal
-	w.Recorder = nil
+	actions := sim.Recorder.Actions
+	healChoices := sim.Recorder.Heal
+	sim.Recorder = nil
 	whole := again.Tape()
-	whole.Choices = slices.Clone(w.Decisions.Choices)
-	s := shrinker{simulation: w, failureKind: failed.Failure.Kind(), context: c}
-	s.ShrunkFailure = ShrunkFailure{Seed: failed.Seed, Options: failed.Options, Failure: *again.Failure, Hash: again.Hash, Steps: len(actions) - 1, full: whole}
-	if s.findInitial(actions, drawn) {
+	whole.Choices = slices.Clone(sim.Decisions.Choices)
+	s := shrinker{simulation: sim, failureKind: failed.Failure.Kind(), context: ctx}
+	s.ShrunkFailure = ShrunkFailure{
+		Seed: failed.Seed, Options: failed.Options, Failure: *again.Failure, Hash: again.Hash, Steps: len(actions) - 1, full: whole,
+	}
+	if s.findInitial(actions, healChoices) {
 		s.shrink()
 	}
 	s.writeStory()
 	return &s.ShrunkFailure, nil
 }
 
-// Whole is the recording of the whole run, before anything was left out.
+// Whole returns the recording of the whole run, before anything was left out.
 func (s *ShrunkFailure) Whole() *trace.Tape { return &s.full }
 
-// Tape is the recording of the actions that are left; of the whole run, where there are
-// none.
+// Tape returns the recording of the shrunk run, or of the whole run if the failure could not be shrunk.
 func (s *ShrunkFailure) Tape() *trace.Tape {
 	if len(s.Actions) == 0 {
 		return s.Whole()
@@ -88,28 +87,27 @@ func (s *ShrunkFailure) Tape() *trace.Tape {
 // writeStory reruns the failure to fill in Story.
 func (s *ShrunkFailure) writeStory() {
 	var writer storyWriter
-	var w simulation.Simulation
-	w.Emit = writer.add
+	var sim simulation.Simulation
+	sim.Emit = writer.add
 	if len(s.Actions) > 0 {
 		writer.sentIn = map[uint64]uint64{}
-		w.Perform(options.Internal(&s.Options), s.Actions)
+		sim.Perform(options.Internal(&s.Options), s.Actions)
 	} else {
-		w.Run(s.Seed, options.Internal(&s.Options), decisions.Random(s.Seed))
+		sim.Run(s.Seed, options.Internal(&s.Options), decisions.Random(s.Seed))
 	}
 	s.Story = writer.story()
 }
 
-// A shrinker tries ever shorter lists of actions.
+// A shrinker tries ever shorter lists of actions. The embedded ShrunkFailure is the simplest failure found so far.
 type shrinker struct {
 	ShrunkFailure
 	simulation  *simulation.Simulation
-	failureKind string   // of the failure to keep
+	failureKind string   // the kind of failure that every shorter run must reproduce
 	sent        []uint64 // how many messages had been sent after each action
 	context     context.Context
 }
 
-// try performs a list of actions, and takes it for the present one if it breaks
-// the rule.
+// try performs a list of actions. If the run fails in the same way, try makes it the current failure and returns true.
 func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	if s.context.Err() != nil {
 		return false
@@ -129,9 +127,10 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	return true
 }
 
-// findInitial finds a first list of actions that fails: either all of them, or those up to the
-// end of the faults followed by a heal action with the choices in drawn.
-func (s *shrinker) findInitial(actions []trace.Action, drawn []uint64) bool {
+// findInitial finds a first list of actions that reproduces the failure, and reports whether it succeeded. It tries all
+// recorded actions first. If that fails, it tries the actions up to the end of the faults, followed by a single heal
+// action that makes the choices in healChoices.
+func (s *shrinker) findInitial(actions []trace.Action, healChoices []uint64) bool {
 	o := *options.Internal(&s.Options)
 	o.ScanStores = false
 	o.CollectStates = false
@@ -139,19 +138,19 @@ func (s *shrinker) findInitial(actions []trace.Action, drawn []uint64) bool {
 		return true
 	}
 	o.ScanStores = s.Options.Scans
-	if o.ScanStores && s.try(&o, actions) { // after every action
+	if o.ScanStores && s.try(&o, actions) { // The stores are now scanned after every action.
 		return true
 	}
-	calm := slices.IndexFunc(actions, func(a trace.Action) bool { return a.Kind == simulation.EndFaultsAction })
-	if calm < 0 {
+	faultsEnd := slices.IndexFunc(actions, func(a trace.Action) bool { return a.Kind == simulation.EndFaultsAction })
+	if faultsEnd < 0 {
 		return false
 	}
 	o.ScanStores = false
-	heal := trace.Action{Kind: simulation.HealAction, At: actions[calm].At, Choices: drawn}
-	return s.try(&o, append(slices.Clip(actions[:calm]), heal))
+	heal := trace.Action{Kind: simulation.HealAction, At: actions[faultsEnd].At, Choices: healChoices}
+	return s.try(&o, append(slices.Clip(actions[:faultsEnd]), heal))
 }
 
-// shrink makes the list shorter and plainer until nothing helps any more.
+// shrink makes the list of actions shorter and simpler, until a whole round of attempts brings no improvement.
 func (s *shrinker) shrink() {
 	s.leaveOutKinds()
 	s.leaveOut(max(1, len(s.Actions)/2))
@@ -167,7 +166,8 @@ func (s *shrinker) shrink() {
 	}
 }
 
-// weight is the measure that shrinking minimizes.
+// weight returns the measure that shrinking minimizes. The number of actions counts most, then the number of choices,
+// and then the number of times and choices that are not zero.
 func (s *shrinker) weight() int {
 	weight := 1000 * len(s.Actions)
 	for i := range s.Actions {
@@ -185,8 +185,8 @@ func (s *shrinker) weight() int {
 	return weight
 }
 
-// leaveOutKinds leaves out all actions of a kind at once, most of which are of no
-// use: every kind of message, and everything else that happens to a server.
+// leaveOutKinds tries to remove a whole class of actions at once: all actions of one kind, all deliveries of one kind
+// of message, or all actions of one server. This is a fast start, because a failure needs few of these classes.
 func (s *shrinker) leaveOutKinds() {
 	type class struct {
 		kind, message string
@@ -218,8 +218,8 @@ func (s *shrinker) leaveOutKinds() {
 	}
 }
 
-// leaveOut leaves out pieces of a size wherever that can be done, from the end on;
-// then pieces of half that size.
+// leaveOut tries to remove each chunk of size consecutive actions, beginning at the end of the list, and then repeats
+// that with half the size (delta debugging). With size 1, it continues until no action can be removed.
 func (s *shrinker) leaveOut(size int) {
 	for ; size > 0 && s.context.Err() == nil; size /= 2 {
 		for before := -1; before != len(s.Actions); {
@@ -236,9 +236,9 @@ func (s *shrinker) leaveOut(size int) {
 	}
 }
 
-// dropWithDependents leaves out single actions together with what follows from them: the
-// deliveries of what was sent in them, and of what was sent in those, as far as one
-// step, two, or all the way.
+// dropWithDependents tries to remove each action together with its dependents, which are the deliveries of the messages
+// that the action sent, the deliveries of the messages that those deliveries sent, and so on. It first follows these
+// chains to their ends, then for two messages, and then for one message.
 func (s *shrinker) dropWithDependents() {
 	for _, depth := range [...]int{len(s.Actions), 2, 1} {
 		for i := len(s.Actions) - 1; i > 0; i-- {
@@ -249,17 +249,20 @@ func (s *shrinker) dropWithDependents() {
 	}
 }
 
-// withoutDependents is the list without an action and what follows from it.
-func (s *shrinker) withoutDependents(of, depth int) []trace.Action {
-	steps := make([]int, len(s.Actions)) // from the action on, plus one; 0: it does not follow
-	steps[of] = 1
-	left := slices.Clone(s.Actions[:of])
-	for i := of + 1; i < len(s.Actions); i++ {
+// withoutDependents returns the actions without the action at index removed, and without its dependents up to the given
+// depth.
+func (s *shrinker) withoutDependents(removed, depth int) []trace.Action {
+	// distance is 1 for the removed action, one more for each message in the chain to a dependent, and 0 for all other
+	// actions.
+	distance := make([]int, len(s.Actions))
+	distance[removed] = 1
+	left := slices.Clone(s.Actions[:removed])
+	for i := removed + 1; i < len(s.Actions); i++ {
 		a := &s.Actions[i]
 		if a.Message != "" {
 			sender, _ := slices.BinarySearch(s.sent, a.Value)
-			if sender < i && steps[sender] > 0 && steps[sender] <= depth {
-				steps[i] = steps[sender] + 1
+			if sender < i && distance[sender] > 0 && distance[sender] <= depth {
+				distance[i] = distance[sender] + 1
 				continue
 			}
 		}
@@ -268,7 +271,7 @@ func (s *shrinker) withoutDependents(of, depth int) []trace.Action {
 	return left
 }
 
-// leaveOutServers tries subsets of the servers.
+// leaveOutServers tries to reproduce the failure with only 3, 4 or 5 of the servers.
 func (s *shrinker) leaveOutServers() {
 	for _, nodes := range [...]uint8{3, 4, 5} {
 		count := s.Options.Nodes + s.Options.Spares
@@ -283,7 +286,8 @@ func (s *shrinker) leaveOutServers() {
 	}
 }
 
-// trySubset tries a cluster of only some of the servers, a bit for each, numbered anew.
+// trySubset tries a cluster of only the servers whose bits are set in kept. These servers are renumbered from 1, and
+// the actions of all other servers are removed.
 func (s *shrinker) trySubset(nodes uint8, kept uint32) bool {
 	renumber := func(server uint8) uint8 {
 		if server == 0 || kept>>(server-1)&1 == 0 {
@@ -295,7 +299,7 @@ func (s *shrinker) trySubset(nodes uint8, kept uint32) bool {
 	for _, a := range s.Actions {
 		server := renumber(a.Server)
 		from := renumber(a.From)
-		if server == 0 && a.Server != 0 || from == 0 && a.From != 0 {
+		if (server == 0 && a.Server != 0) || (from == 0 && a.From != 0) {
 			continue
 		}
 		a.Server = server
@@ -308,37 +312,39 @@ func (s *shrinker) trySubset(nodes uint8, kept uint32) bool {
 	return s.try(&o, renumbered)
 }
 
-// clearTime has an action happen as soon as it can.
+// clearTime makes an action happen as early as possible, and reports whether that changed the action.
 func clearTime(a *trace.Action) bool {
 	changes := a.At != 0
 	a.At = 0
 	return changes
 }
 
-// clearChoices makes an action draw only zeros.
+// clearChoices makes an action draw only zeros, and reports whether that changed the action.
 func clearChoices(a *trace.Action) bool {
 	changes := len(a.Choices) > 0
 	a.Choices = nil
 	return changes
 }
 
-// simplify changes as many actions as possible: all, or halves, and so on.
+// simplify applies a change to as many actions as the failure allows. It tries all actions at once, then each half,
+// then each quarter, and so on.
 func (s *shrinker) simplify(change func(*trace.Action) bool) {
 	for size := len(s.Actions); size > 0; size /= 2 {
 		for from := 0; from < len(s.Actions); from += size {
-			plainer := slices.Clone(s.Actions)
+			simpler := slices.Clone(s.Actions)
 			changed := false
-			for i := from; i < min(from+size, len(plainer)); i++ {
-				changed = change(&plainer[i]) || changed
+			for i := from; i < min(from+size, len(simpler)); i++ {
+				changed = change(&simpler[i]) || changed
 			}
 			if changed {
-				s.try(options.Internal(&s.Options), plainer)
+				s.try(options.Internal(&s.Options), simpler)
 			}
 		}
 	}
 }
 
-// simplifyChoices makes single choices quiet.
+// simplifyChoices tries to replace each single choice with zero, which means no fault or the shortest delay. It removes
+// an action's last choice instead, because a missing choice counts as zero.
 func (s *shrinker) simplifyChoices() {
 	for i := 0; i < len(s.Actions); i++ {
 		for at := len(s.Actions[min(i, len(s.Actions)-1)].Choices) - 1; at >= 0 && i < len(s.Actions); at-- {
@@ -349,139 +355,17 @@ func (s *shrinker) simplifyChoices() {
 			if at == len(choices)-1 {
 				s.tryChoices(i, choices[:at])
 			} else if choices[at] != 0 {
-				quieter := slices.Clone(choices)
-				quieter[at] = 0
-				s.tryChoices(i, quieter)
+				zeroed := slices.Clone(choices)
+				zeroed[at] = 0
+				s.tryChoices(i, zeroed)
 			}
 		}
 	}
 }
 
+// tryChoices tries the current actions with other choices for action i.
 func (s *shrinker) tryChoices(i int, choices []uint64) {
-	plainer := slices.Clone(s.Actions)
-	plainer[i].Choices = choices
-	s.try(options.Internal(&s.Options), plainer)
-}
-
-// simplifyOptions tries plainer options: fewer servers, no faults that the actions
-// don't need, a store whose writes are durable at once.
-func (s *shrinker) simplifyOptions() {
-	for _, plainer := range [...]func(o *options.Options){
-		func(o *options.Options) { o.Spares = 0 },
-		func(o *options.Options) {
-			o.Store = options.BlockStore
-			o.DiskDelayMin = 0
-			o.DiskDelayMax = 0
-		},
-		func(o *options.Options) { o.LeaseReads = false },
-		func(o *options.Options) {
-			o.HintOnCrash = 0
-			o.FalseHints = 0
-			o.StartsWithoutLeases = 0
-		},
-		func(o *options.Options) { o.HintAtSilence = false },
-		func(o *options.Options) { o.ShorterTimeouts = 0 },
-		func(o *options.Options) {
-			o.ClockErrorPPM = 0
-			o.ClockExcessPPM = 0
-			o.ClockSlewPPM = 0
-			o.ClocksStopInPause = 0
-		},
-		func(o *options.Options) {
-			o.Loss = 0
-			o.Duplication = 0
-			o.Corruption = 0
-			o.UndetectedCorruption = 0
-			o.LongDelays = 0
-		},
-		func(o *options.Options) {
-			o.LinkCapacity = 0
-			o.InOrder = false
-		},
-		func(o *options.Options) {
-			o.Partitions = 0
-			o.OneWay = 0
-			o.OneWayLeaderCuts = 0
-			o.FlappingLinks = 0
-			o.LinkStalls = 0
-		},
-		func(o *options.Options) {
-			o.StaggeredStalls = 0
-			o.MessageFilters = 0
-			o.IdlePeriods = 0
-			o.FaultOnEvent = 0
-		},
-		func(o *options.Options) {
-			o.CrashInStep = 0
-			o.CrashOnElected = 0
-			o.RestartOnVote = 0
-			o.QuickRestarts = 0
-		},
-		func(o *options.Options) {
-			o.Crashes = 0
-			o.Pauses = 0
-			o.SlowNodes = 0
-			o.ClockDrifts = 0
-			o.ClockJumps = 0
-		},
-		func(o *options.Options) {
-			o.DiskFailures = 0
-			o.HungDisks = 0
-			o.Wipes = 0
-			o.EntryCorruptions = 0
-		},
-		func(o *options.Options) {
-			o.HealQuorumOnly = 0
-			o.UnsurvivableDamage = false
-		},
-		func(o *options.Options) {
-			o.PowerFailures = 0
-			o.PowerFailureOnAnswer = 0
-		},
-		func(o *options.Options) {
-			o.FailedSyncs = 0
-			o.FailedWrites = 0
-			o.FullDisks = 0
-			o.SlowDisks = 0
-			o.MisdirectedWrites = 0
-		},
-		func(o *options.Options) {
-			o.TransientCorruption = 0
-			o.MetadataCorruptions = 0
-			o.LostSectors = false
-			o.TornSectors = false
-			o.GarbageSectors = false
-		},
-		func(o *options.Options) {
-			o.ReadAtNewLeader = 0
-			o.ReadAtDeposedLeader = 0
-			o.Reads = 0
-		},
-		func(o *options.Options) {
-			o.Changes = 0
-			o.Transfers = 0
-			o.AbortedTransfers = 0
-			o.Compactions = 0
-		},
-		func(o *options.Options) {
-			o.GiveUps = 0
-			o.LostResponses = 0
-			o.LateRequests = 0
-			o.HotRegisters = 0
-		},
-		func(o *options.Options) {
-			o.ApplyDelay = 0
-			o.SnapshotBytes = 0
-		},
-		func(o *options.Options) { o.Clients = 1 },
-		func(o *options.Options) { o.BatchMax = 1 },
-		func(o *options.Options) { o.Spec = false },
-		func(o *options.Options) { o.CheckHistories = false },
-	} {
-		o := *options.Internal(&s.Options)
-		plainer(&o)
-		if o.Released() != s.Options {
-			s.try(&o, s.Actions)
-		}
-	}
+	simpler := slices.Clone(s.Actions)
+	simpler[i].Choices = choices
+	s.try(options.Internal(&s.Options), simpler)
 }

@@ -16,22 +16,22 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// plantedRule is a rule of these tests only.
+// plantedRule is the name of an invariant that exists only in these tests.
 const plantedRule = "planted"
 
-// planted returns a simulation with a rule that every run eventually breaks: no commit after the
-// first term.
+// planted returns a simulation with an invariant that every run eventually violates: no leader may have a commit index
+// above zero after the first term.
 func planted() *simulation.Simulation {
-	w := &simulation.Simulation{}
-	w.Emit = func(e *trace.Event) {
+	sim := &simulation.Simulation{}
+	sim.Emit = func(e *trace.Event) {
 		if e.State != nil && e.State.Role == "leader" && e.State.Term > 1 && e.State.Commit > 0 && e.State.LastTerm == e.State.Term {
-			w.Fail(plantedRule, "server %d commits %d in term %d", e.Server, e.State.Commit, e.State.Term)
+			sim.Fail(plantedRule, "server %d commits %d in term %d", e.Server, e.State.Commit, e.State.Term)
 		}
 	}
-	return w
+	return sim
 }
 
-// aFailure is a run that breaks the planted rule.
+// aFailure returns the result of a run that violates the planted invariant.
 func aFailure(t *testing.T, seed uint64) *simulation.Result {
 	t.Helper()
 	options := options.WithoutSevereFaults(seed, 0)
@@ -44,7 +44,7 @@ func aFailure(t *testing.T, seed uint64) *simulation.Result {
 
 var shrunkFailures = map[uint64]*ShrunkFailure{}
 
-// shrunkFailure shrinks the failure of a seed, once for all tests.
+// shrunkFailure shrinks the failure of a seed, and caches the result for the other tests.
 func shrunkFailure(t *testing.T, seed uint64) *ShrunkFailure {
 	t.Helper()
 	if shrunkFailures[seed] == nil {
@@ -74,14 +74,15 @@ func TestAFailureShrinksToAFewStepsThatBreakTheSameRule(t *testing.T) {
 		}
 		again := planted().RunActions(seed, options.Internal(&s.Options), s.Actions)
 		if again.Failure == nil || *again.Failure != s.Failure || again.Hash != s.Hash {
-			t.Errorf("seed %d: the steps break %v with hash %016x, then %v with %016x", seed, s.Failure, s.Hash, again.Failure, again.Hash)
+			t.Errorf("seed %d: the steps break %v with hash %016x, then %v with %016x",
+				seed, s.Failure, s.Hash, again.Failure, again.Hash)
 		}
 		steps = append(steps, s.Steps)
 	}
 	slices.Sort(steps)
-	// An election among three takes five steps to win and two more to commit; a list
-	// in which a configuration changes first, and the leader then hands over, has no
-	// shorter one near it.
+	// Among three servers, it takes five steps to win an election and two more to commit. The upper limit is much
+	// higher, because shrinking can get stuck in a local minimum, such as a membership change followed by a leadership
+	// transfer.
 	if few, many := steps[len(steps)/2], steps[len(steps)-1]; few > 16 || many > 40 {
 		t.Errorf("failures shrink to %d steps", steps)
 	}
@@ -102,7 +103,7 @@ func TestNoStepOfAShrunkFailureCanBeLeftOut(t *testing.T) {
 	}
 }
 
-func TestARunThatFailsOtherwiseWhenItIsRunAgainIsNotShrunk(t *testing.T) {
+func TestANondeterministicFailureIsNotShrunk(t *testing.T) {
 	failed := aFailure(t, 1)
 	failed.Hash++
 	if _, err := shrink(t.Context(), planted(), failed); err == nil {
@@ -110,14 +111,14 @@ func TestARunThatFailsOtherwiseWhenItIsRunAgainIsNotShrunk(t *testing.T) {
 	}
 }
 
-// canceledContext is a context that has ended.
+// canceledContext returns a context that is already canceled.
 func canceledContext() context.Context {
 	c, stop := context.WithCancel(context.Background())
 	stop()
 	return c
 }
 
-func TestWithNoTimeTheWholeRunIsLeft(t *testing.T) {
+func TestShrinkingWithoutTimeKeepsTheWholeRun(t *testing.T) {
 	failed := aFailure(t, 1)
 	s, err := shrink(canceledContext(), planted(), failed)
 	if err != nil || len(s.Actions) != 0 || s.Tape() != s.Whole() || s.Failure != *failed.Failure {
@@ -155,7 +156,7 @@ func TestATapeReplaysToTheSameHashFromItsFile(t *testing.T) {
 	}
 }
 
-func TestAPlayedSessionIsNotCalledNondeterministic(t *testing.T) {
+func TestShrinkingRefusesAnInteractiveRunWithoutCallingItNondeterministic(t *testing.T) {
 	session := simulation.Play(1, options.FromSeed(1, 3), func(*trace.Event) {})
 	for range 100 {
 		session.Wait()

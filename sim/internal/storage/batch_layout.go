@@ -6,20 +6,21 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A Layout lists the positions of a log's batches on its device, oldest first, parsed from the
-// writes (storage/wal/doc.go has the format). The damage limits need it, because a log can't tell
-// whether its last batch was ever durable.
+// A Layout lists the positions of a write-ahead log's batches on its device, oldest first. It learns them by parsing
+// the log's writes, whose format is in storage/wal/doc.go. Faults use the layout to spare the last durable batch,
+// because recovery could not distinguish damage to that batch from a torn write.
 type Layout struct {
 	Batches []Batch
-	durable int    // of these, so many are durable
-	Syncing uint64 // the operation that makes the newest one durable
+	durable int    // the number of Batches that are durable
+	Syncing uint64 // the number of the sync operation that makes the newest batch durable
 }
 
-// A Batch has its header, with the records, twice, and the bodies in between.
+// A Batch is the location of one write to the log. A batch consists of a header, the bodies of its entries, and a
+// second copy of the header.
 type Batch struct {
 	File        wal.File
 	Offset      uint64
-	HeaderBytes uint64 // of one copy, in whole blocks
+	HeaderBytes uint64 // the size of one copy of the header, rounded up to whole blocks
 	Bytes       uint64
 }
 
@@ -29,37 +30,43 @@ func (l *Layout) reset() {
 	l.Syncing = 0
 }
 
-// submitted records a batch about to be written. It replaces batches that a crash has cut off.
+// submitted records the batch that an operation is about to write, and ignores all other operations. It forgets any
+// batches at or after the same position, which a crash must have cut off.
 func (l *Layout) submitted(o *wal.Operation) {
-	const magic, headerSize, batchSize, fixed = 0x4c415744, 12, 32, 56
+	const (
+		magic            = 0x4c415744 // the first four bytes of every batch
+		headerSizeOffset = 12
+		batchSizeOffset  = 32
+		fixedHeaderBytes = 56
+	)
 	order := binary.LittleEndian
-	if o.Kind != wal.Write || o.File.Kind != wal.SegmentFile || len(o.Bytes) < fixed || order.Uint32(o.Bytes) != magic ||
-		order.Uint32(o.Bytes[batchSize:]) != uint32(len(o.Bytes)) {
+	if o.Kind != wal.Write || o.File.Kind != wal.SegmentFile || len(o.Bytes) < fixedHeaderBytes || order.Uint32(o.Bytes) != magic ||
+		order.Uint32(o.Bytes[batchSizeOffset:]) != uint32(len(o.Bytes)) {
 		return
 	}
 	b := Batch{File: o.File, Offset: o.Offset, Bytes: uint64(len(o.Bytes))}
-	b.HeaderBytes = (uint64(order.Uint32(o.Bytes[headerSize:])) + logBlockBytes - 1) / logBlockBytes * logBlockBytes
+	b.HeaderBytes = (uint64(order.Uint32(o.Bytes[headerSizeOffset:])) + logBlockBytes - 1) / logBlockBytes * logBlockBytes
 	for n := len(l.Batches); n > 0 && !l.Batches[n-1].before(o.File, o.Offset); n = len(l.Batches) {
 		l.Batches = l.Batches[:n-1]
 	}
 	l.Batches = append(l.Batches, b)
 	l.durable = min(l.durable, len(l.Batches)-1)
-	l.Syncing = o.Number + 1 // the engine submits the sync next
+	l.Syncing = o.Number + 1 // The log submits the sync right after the write.
 }
 
-// synced notes that an operation has succeeded.
+// synced is called when an operation has succeeded. If the operation is the awaited sync, all batches are now durable.
 func (l *Layout) synced(number uint64) {
 	if number == l.Syncing {
 		l.durable = len(l.Batches)
 	}
 }
 
-// before reports whether a batch begins before a place in the log.
+// before reports whether the batch begins before the given position in the log.
 func (b *Batch) before(file wal.File, offset uint64) bool {
-	return b.File.Number < file.Number || b.File == file && b.Offset < offset
+	return b.File.Number < file.Number || (b.File == file && b.Offset < offset)
 }
 
-// Last is the last batch known to be durable, nil if there is none.
+// Last returns the last batch that is known to be durable, or nil if there is none.
 func (l *Layout) Last() *Batch {
 	if l.durable == 0 {
 		return nil
@@ -67,17 +74,19 @@ func (l *Layout) Last() *Batch {
 	return &l.Batches[l.durable-1]
 }
 
-// Proven are the batches of which a later one shows that they were durable.
+// Proven returns all durable batches except the last. Each of them is followed by another durable batch, which proves
+// to recovery that the earlier batch was written completely.
 func (l *Layout) Proven() []Batch { return l.Batches[:max(l.durable, 1)-1] }
 
-// Proves reports whether a place lies in one of these.
+// Proves reports whether a position lies before the last durable batch, which is where the batches of [Layout.Proven]
+// are.
 func (l *Layout) Proves(file wal.File, offset uint64) bool {
 	last := l.Last()
-	return last != nil && (file.Number < last.File.Number || file == last.File && offset < last.Offset)
+	return last != nil && (file.Number < last.File.Number || (file == last.File && offset < last.Offset))
 }
 
-// RedundantHeader is where the copy of a header begins that may be damaged: always the same
-// one of a batch, so that the other is good.
+// RedundantHeader returns the offset of the copy of the header that faults may damage. It always chooses the same copy
+// for a given batch, so that the other copy stays intact.
 func (b *Batch) RedundantHeader() uint64 {
 	if b.Offset/logBlockBytes%2 == 0 {
 		return b.Offset
@@ -85,9 +94,9 @@ func (b *Batch) RedundantHeader() uint64 {
 	return b.Offset + b.Bytes - b.HeaderBytes
 }
 
-// keepsHeaderCopy reports whether damage at an offset leaves a good copy of the header.
+// keepsHeaderCopy reports whether damage at an offset leaves an intact copy of the header.
 func (b *Batch) keepsHeaderCopy(offset uint64) bool {
-	body := b.Offset + b.HeaderBytes
-	second := b.Offset + b.Bytes - b.HeaderBytes
-	return offset >= body && offset < second || offset >= b.RedundantHeader() && offset < b.RedundantHeader()+b.HeaderBytes
+	inBodies := offset >= b.Offset+b.HeaderBytes && offset < b.Offset+b.Bytes-b.HeaderBytes
+	inRedundantHeader := offset >= b.RedundantHeader() && offset < b.RedundantHeader()+b.HeaderBytes
+	return inBodies || inRedundantHeader
 }

@@ -1,5 +1,8 @@
-// Package storage has the disks of simulated servers: each of the stores that servers and boards run
-// on, over a device that loses, damages and delays what is written.
+// Package storage provides the disks of simulated servers. A disk runs one of the real log stores on a simulated device
+// that loses, damages and delays writes.
+//
+// The "body" of an entry is its data, as opposed to its index and term. The numbered "damage limits" are those of the
+// section "Survivable damage" in docs/internals/simulator.md.
 package storage
 
 import (
@@ -13,40 +16,41 @@ import (
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// A Disk is the store layer: a simulated server's [raft.Storage], above the device.
-// It wraps one of the stores, with a reference log of what was written and one of what is
-// durable. The devices are in sim/disk and sim/flash.
+// A Disk is a simulated server's [raft.Storage]. It wraps one of the real stores, and keeps two reference logs against
+// which the invariants are checked: WrittenLog reflects all writes, and DurableLog only the durable writes. Exactly one
+// of Queue, Blocks, Wal and Flash is set, according to the kind of store.
 type Disk struct {
 	raft.Storage
 	Run       *runstate.RunState
 	Owner     *runstate.Process
 	Host      Host
-	Queue     *memory.Queue  // or nil
-	Blocks    *memory.Blocks // or nil
-	Wal       *LogStore      // or nil
-	Flash     *flashStore    // or nil
-	HungUntil uint64         // no write completes before
+	Queue     *memory.Queue
+	Blocks    *memory.Blocks
+	Wal       *LogStore
+	Flash     *flashStore
+	HungUntil uint64 // new writes do not complete before this time
 
 	WrittenLog     referencelog.Log
 	DurableLog     referencelog.Log
-	Pending        fifo.Queue[referencelog.Write]
-	PendingEntries fifo.Queue[referencelog.Entry] // of the pending writes
-	Number         uint64                         // up to which writes are durable
-	LostBodies     []raft.Index                   // entries whose bodies are lost, in order
-	Acknowledged   raft.Index                     // the highest one acknowledged to a leader
-	Unrecoverable  bool                           // irreplaceable data is damaged: a restart will refuse the store
+	Pending        fifo.Queue[referencelog.Write] // the writes that are not yet durable
+	PendingEntries fifo.Queue[referencelog.Entry] // the entries of the pending writes
+	Number         uint64                         // the number of the last durable write
+	LostBodies     []raft.Index                   // the entries whose bodies are lost, in ascending order
+	Acknowledged   raft.Index                     // the highest index that the server has acknowledged to a leader
+	Unrecoverable  bool                           // irreplaceable data is damaged, so a restart will refuse the store
 }
 
-// A Host is the cluster that a disk belongs to.
+// A Host observes the disks of a cluster, and decides how much damage the cluster can survive.
 type Host interface {
-	// Wrote is called for each write before it is pending, Persisted when it is durable.
+	// Wrote is called for each write, before the write is added to Disk.Pending.
 	Wrote(*Disk, *raft.Write, *referencelog.Write)
+	// Persisted is called when a write has become durable.
 	Persisted(*Disk, *referencelog.Write)
-	// Crashed is called when the writes that were not durable are gone.
+	// Crashed is called after a crash has discarded the writes that were not durable.
 	Crashed(*Disk)
-	// MayDamage reports whether no disk is damaged, and one may be; MayLoseDisk whether the
-	// cluster can do without any one of them.
+	// MayDamage reports whether all disks are intact, and the cluster can survive damage to one of them.
 	MayDamage() bool
+	// MayLoseDisk reports whether the cluster can survive the loss of any single disk.
 	MayLoseDisk() bool
 }
 
@@ -118,8 +122,8 @@ func (d *Disk) Wipe() {
 	d.resetReference()
 }
 
-// Crash loses what is not durable. An asynchronous store may have got further
-// than it has said; a decision says how far.
+// Crash discards the writes that are not durable. An asynchronous store may have completed more writes than it has
+// reported, so a random number of its pending writes survive.
 func (d *Disk) Crash() {
 	switch {
 	case d.Wal != nil:
@@ -154,7 +158,8 @@ func (d *Disk) EndFaults() {
 	}
 }
 
-// TakeSnapshot puts a state aside for Driver.Compact.
+// TakeSnapshot stores a state machine's state as a snapshot, and describes the snapshot in taken for Driver.Compact. It
+// returns false if the store can't take the snapshot.
 func (d *Disk) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool {
 	switch {
 	case d.Queue != nil:
@@ -167,8 +172,8 @@ func (d *Disk) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot
 	return d.Blocks.TakeSnapshot(index, state, taken)
 }
 
-// Write implements [raft.Storage]. A crash may fall before any write, and in a flash also
-// within one.
+// Write implements [raft.Storage]. The server may crash before any write. With flash, it may also crash during the
+// write.
 func (d *Disk) Write(w *raft.Write) {
 	cut := d.Flash != nil && d.Owner.CrashAfter == 0 && d.Flash.cut()
 	if !cut {
@@ -179,46 +184,46 @@ func (d *Disk) Write(w *raft.Write) {
 	}
 	d.Owner.Wrote = d.Run.Events
 	d.Storage.Write(w)
-	c := referencelog.Write{Number: w.Number, Kind: w.Kind, Hard: w.HardState, Index: w.Index, Count: len(w.Entries)}
+	pending := referencelog.Write{Number: w.Number, Kind: w.Kind, Hard: w.HardState, Index: w.Index, Count: len(w.Entries)}
 	if w.Snapshot != nil {
-		c.Snapshot = w.Snapshot.Index
+		pending.Snapshot = w.Snapshot.Index
 	}
-	d.Host.Wrote(d, w, &c)
+	d.Host.Wrote(d, w, &pending)
 	d.updateLostBodies(w)
-	d.Pending.Push(c)
+	d.Pending.Push(pending)
 	switch {
 	case cut:
-		panic(d.Owner) // as CrashPoint does
+		panic(d.Owner) // This crashes the server, as Process.CrashPoint does.
 	case d.Wal != nil:
 		d.Wal.wrote()
 	case d.Queue == nil:
 		d.advance()
-	case d.Owner.Up: // else the store is being initialized, and Drain completes it
+	case d.Owner.Up: // Otherwise, the store is being initialized, and Drain completes the write.
 		d.schedule(w.Number)
 	}
 }
 
-// schedule has an asynchronous write complete some time later.
+// schedule queues the event that completes an asynchronous write after a random delay.
 func (d *Disk) schedule(number uint64) {
-	w := d.Run
-	at := max(w.Now, d.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
-	at += w.SlownessOf(d.Owner).Sync
-	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: d.Owner.Slot, Boot: d.Owner.Boot, Value: number})
+	run := d.Run
+	at := max(run.Now, d.HungUntil) + run.Decisions.Between(run.Options.DiskDelayMin, run.Options.DiskDelayMax)
+	at += run.SlownessOf(d.Owner).Sync
+	run.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: d.Owner.Slot, Boot: d.Owner.Boot, Value: number})
 }
 
 // advance applies the writes that have become durable to DurableLog.
 func (d *Disk) advance() {
 	number, _ := d.Storage.Durable()
-	for _, c := range d.Pending.Waiting() {
-		if c.Number > number {
+	for _, pending := range d.Pending.Waiting() {
+		if pending.Number > number {
 			break
 		}
-		entries := d.PendingEntries.Waiting()[:c.Count]
-		c.Apply(&d.DurableLog, entries)
-		d.PendingEntries.Drop(c.Count)
+		entries := d.PendingEntries.Waiting()[:pending.Count]
+		pending.Apply(&d.DurableLog, entries)
+		d.PendingEntries.Drop(pending.Count)
 		d.Pending.Drop(1)
-		d.Number = c.Number
-		d.Host.Persisted(d, &c)
+		d.Number = pending.Number
+		d.Host.Persisted(d, &pending)
 	}
 }
 
@@ -235,8 +240,8 @@ func (d *Disk) Drain() {
 	d.advance()
 }
 
-// Complete completes an asynchronous write, or an operation of the log engine. It reports whether
-// the driver must be woken.
+// Complete completes a write of a QueueStore, or a file operation of a write-ahead log. It reports whether the driver
+// must be woken.
 func (d *Disk) Complete(number uint64) bool {
 	before := d.Number
 	wake := false
@@ -249,12 +254,14 @@ func (d *Disk) Complete(number uint64) bool {
 	return wake || d.Number > before
 }
 
-// Flush has a log engine do what it does after each call of the driver.
+// Flush does the work that real servers and boards do after each call of the driver: a write-ahead log submits its
+// buffered writes, and a flash log erases sectors ahead of need.
 func (d *Disk) Flush() {
 	if d.Wal != nil {
 		d.Wal.Log.Flush()
 	}
-	if d.Flash != nil && d.Run.Events%4 == 0 { // at times too late for a write
+	// Tidying only now and then also tests the writes that find no erased sector.
+	if d.Flash != nil && d.Run.Events%4 == 0 {
 		d.Flash.log.Tidy()
 	}
 }

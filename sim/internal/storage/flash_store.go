@@ -11,9 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
-// A flashStore is the log engine that boards run on, on a simulated flash. Its writes are
-// durable at once, but for one in the midst of which the power fails. The run decides what
-// the flash does then.
+// A flashStore runs the boards' log on simulated flash. Every write is durable at once, unless the power fails during
+// the write. The run's decisions then determine what is left on the flash.
 type flashStore struct {
 	run    *runstate.RunState
 	owner  *runstate.Process
@@ -23,21 +22,22 @@ type flashStore struct {
 }
 
 const (
-	flashSectorBytes    = 16 << 10 // or more, for larger pieces of a custom workload's snapshots
+	flashSectorBytes    = 16 << 10 // the smallest sector size; large commands or snapshots need larger sectors
 	flashConfigurations = 8
 )
 
-// FlashBlockBytes is what a flash writes at once.
+// FlashBlockBytes is the smallest number of bytes that the flash can program.
 const FlashBlockBytes = 4
 
 // Draw implements [flash.Choices].
 func (s *flashStore) Draw(bound uint64) uint64 { return s.run.Decisions.Draw(bound) }
 
-// format begins an empty store on an erased flash, of as many sectors as it needs.
+// format creates an empty store on erased flash. It adds sectors to the flash until the log accepts its size.
 func (s *flashStore) format() {
 	o := &s.run.Options
 	snapshotBytes := max(o.SnapshotBytes, machine.SnapshotBytesMax)
-	pieces := int(snapshotBytes/max(o.ChunkBytes/4, 1)) + 2 // earlier releases send smaller chunks
+	// Servers that simulate an earlier release send chunks of a quarter of the size.
+	pieces := int(snapshotBytes/max(o.ChunkBytes/4, 1)) + 2
 	s.memory = nor.Memory{
 		Entries: make([]nor.Address, o.StoreEntries), Bytes: o.StoreBytes, Configurations: flashConfigurations,
 		SnapshotBytes: snapshotBytes, Pieces: [2][]nor.Address{make([]nor.Address, pieces), make([]nor.Address, pieces)},
@@ -61,7 +61,7 @@ func (s *flashStore) format() {
 	}
 }
 
-// cut has the power fail in the midst of the next write, or not.
+// cut decides at random whether the power fails during the next write, and reports the decision.
 func (s *flashStore) cut() bool {
 	if s.Draw(2) == 0 {
 		return false
@@ -70,17 +70,17 @@ func (s *flashStore) cut() bool {
 	return true
 }
 
-// crash opens what is left when the power comes back. It may have failed while a sector
-// was erased ahead of need, and may fail again and again while the log recovers.
+// crash simulates a power failure, recovers the log and checks the result. The power may fail while a sector is being
+// erased ahead of need, and may fail repeatedly during recovery.
 func (s *flashStore) crash(d *Disk) {
-	w := s.run
+	run := s.run
 	if !s.Device.Off() && s.Draw(4) == 3 {
 		s.Device.CutAfter(s.Draw(flash.EraseSteps))
 		s.log.Tidy()
 	}
 	for {
 		if s.Device.Off() {
-			w.Coverage[coverage.FlashPowerFailures]++
+			run.Coverage[coverage.FlashPowerFailures]++
 		}
 		s.Device.PowerOn()
 		if s.Draw(4) == 3 {
@@ -92,16 +92,16 @@ func (s *flashStore) crash(d *Disk) {
 		}
 		s.Device.PowerOn()
 		if refusal.Reason != nor.Opened {
-			w.Fail("store", "the flash of server %d is refused: %v, at %d", s.owner.ID, refusal.Reason, refusal.At)
+			run.Fail("store", "the flash of server %d is refused: %v, at %d", s.owner.ID, refusal.Reason, refusal.At)
 			return
 		}
 		break
 	}
 	if number, _ := s.log.Durable(); number < d.Number {
-		w.Fail("store", "the flash of server %d has kept %d writes, of which %d were acknowledged", s.owner.ID, number, d.Number)
+		run.Fail("store", "the flash of server %d has kept %d writes, of which %d were acknowledged", s.owner.ID, number, d.Number)
 	}
 	if faults := s.Device.Faults(); len(faults) > 0 {
-		w.Fail("store", "server %d misuses its flash: %s", s.owner.ID, faults[0])
+		run.Fail("store", "server %d misuses its flash: %s", s.owner.ID, faults[0])
 	}
 	s.findLostBodies(d)
 }
@@ -121,8 +121,9 @@ func (s *flashStore) findLostBodies(d *Disk) {
 // CorruptBody corrupts the body of an entry, and checks that the log notices.
 func (s *flashStore) CorruptBody(d *Disk, index raft.Index) {
 	at, size := s.log.Body(index)
-	s.Device.FlipBits(int64(at)+int64(s.Draw(uint64(size))), 3<<s.Draw(7)) // a single bit would be corrected
+	// Flip two bits, because the log would correct a single flipped bit.
+	s.Device.FlipBits(int64(at)+int64(s.Draw(uint64(size))), 3<<s.Draw(7))
 	if s.log.Entries(index, index, 0, s.run.Scratch[:1]) != 0 || !slices.Contains(d.LostBodies, index) {
-		s.run.Fail("store", "server %d reads the body of entry %d although it has rotted", s.owner.ID, index)
+		s.run.Fail("store", "server %d reads the body of entry %d although it is corrupt", s.owner.ID, index)
 	}
 }

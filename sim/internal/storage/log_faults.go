@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// CorruptBody destroys the body of an entry on the device: a byte of it, or the sector in
-// which that is, if nothing else is lost by that.
+// CorruptBody destroys the body of an entry on the device, and reports whether it did. It damages either one byte of
+// the body, or a whole sector if losable allows that for every entry in the sector.
 func (s *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) bool {
 	d := s.disk
 	file, offset, size, placed := s.Log.Body(index)
@@ -40,7 +40,8 @@ func (s *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) 
 	return true
 }
 
-// mayLoseBody applies damage limit 2, unless the run exceeds the limits.
+// mayLoseBody reports whether a fault may destroy an entry's body: if the run allows unsurvivable damage, if the body
+// is already lost, or if losable, which applies damage limit 2, allows the loss.
 func (s *LogStore) mayLoseBody(index raft.Index, losable func(raft.Index) bool) bool {
 	return s.run.Options.UnsurvivableDamage || slices.Contains(s.disk.LostBodies, index) || losable(index)
 }
@@ -57,7 +58,7 @@ func (s *LogStore) entriesIn(d *Disk, file wal.File, sector uint64) []raft.Index
 	return found
 }
 
-// Corrupt damages a byte, or has a sector fail to be read.
+// Corrupt either flips bits in the byte at an offset, or makes the sector that contains the byte unreadable.
 func (s *LogStore) Corrupt(file wal.File, offset uint64) {
 	s.Touched = true
 	if s.Draw(2) == 0 {
@@ -67,7 +68,7 @@ func (s *LogStore) Corrupt(file wal.File, offset uint64) {
 	}
 }
 
-// CorruptIdentityFile damages the file that marks the store as one that was in use.
+// CorruptIdentityFile damages the identity file, which shows that the directory has held a store.
 func (s *LogStore) CorruptIdentityFile() {
 	file := wal.File{Kind: wal.IdentityFile}
 	if size, err := s.Device.Size(file); err == nil && size > 0 {
@@ -85,7 +86,7 @@ func (s *LogStore) markUnrecoverable() bool {
 	return true
 }
 
-// CorruptHeaders damages both copies of a batch's header.
+// CorruptHeaders damages both copies of a batch's header, so that the server loses its whole disk.
 func (s *LogStore) CorruptHeaders() {
 	if b := s.ChooseProvenBatch(); b != nil && s.markUnrecoverable() {
 		s.run.Coverage[coverage.LostHeaders]++
@@ -95,7 +96,7 @@ func (s *LogStore) CorruptHeaders() {
 	}
 }
 
-// CorruptSnapshot damages a snapshot, which costs the server its disk.
+// CorruptSnapshot damages a snapshot, so that the server loses its whole disk.
 func (s *LogStore) CorruptSnapshot() {
 	files, _ := s.Device.List()
 	for _, file := range files {
@@ -108,7 +109,8 @@ func (s *LogStore) CorruptSnapshot() {
 	}
 }
 
-// ChooseProvenBatch chooses a batch whose file is still there, nil if there is none.
+// ChooseProvenBatch chooses one of the newest 64 batches of [Layout.Proven]. It returns nil if there is no such batch,
+// or if compaction has removed the chosen batch's file.
 func (s *LogStore) ChooseProvenBatch() *Batch {
 	proven := s.Layout.Proven()
 	if len(proven) == 0 {
@@ -121,8 +123,8 @@ func (s *LogStore) ChooseProvenBatch() *Batch {
 	return b
 }
 
-// ChooseUnusedByte chooses a byte after the end of the log, in its last segment or in the one
-// that is reserved; nil if there is none.
+// ChooseUnusedByte chooses a byte after the end of the log, either in the last segment or in the preallocated next
+// segment. It returns nil if it finds no such byte.
 func (s *LogStore) ChooseUnusedByte() *device.Location {
 	n := len(s.Layout.Batches)
 	if n == 0 {
@@ -144,25 +146,25 @@ func (s *LogStore) ChooseUnusedByte() *device.Location {
 
 // Scrub reads the corrupt bodies so that the log notices them, as an operator's scrub would.
 func (s *LogStore) Scrub(d *Disk) {
-	w := s.run
+	run := s.run
 	for _, index := range d.LostBodies {
-		s.Log.Entries(index, index, 1<<30, w.Scratch[:1])
+		s.Log.Entries(index, index, 1<<30, run.Scratch[:1])
 	}
 }
 
 // countFailure counts and traces a failed operation.
 func (s *LogStore) countFailure(o *wal.Operation, err error) {
-	w := s.run
+	run := s.run
 	switch {
 	case err == nil:
 	case errors.Is(err, wal.ErrNoSpace):
-		w.Coverage[coverage.OperationsWithoutSpace]++
+		run.Coverage[coverage.OperationsWithoutSpace]++
 	case o.Kind == wal.Sync || o.Kind == wal.SyncDirectory:
-		w.Coverage[coverage.FailedSyncs]++
-		w.Tracef(s.owner, "has a disk that fails at a sync")
+		run.Coverage[coverage.FailedSyncs]++
+		run.Tracef(s.owner, "gets an error from a sync")
 	default:
-		w.Coverage[coverage.FailedWrites]++
-		w.Tracef(s.owner, "has a disk that fails at a write, or another operation")
+		run.Coverage[coverage.FailedWrites]++
+		run.Tracef(s.owner, "gets an error from a write or another file operation")
 	}
 }
 
@@ -170,23 +172,23 @@ func (s *LogStore) countFailure(o *wal.Operation, err error) {
 func (s *LogStore) perform(o wal.Operation) (uint64, error) {
 	if s.MisdirectNext && o.Number+1 == s.Layout.Syncing {
 		s.MisdirectNext = false
-		if offset, may := s.chooseMisdirected(); may {
+		if offset, allowed := s.chooseMisdirected(); allowed {
 			return s.misdirect(&o, offset)
 		}
 	}
 	return s.Device.Perform(o.Number)
 }
 
-// chooseMisdirected chooses a sector of the newest batch to misdirect, if damage limit 4 allows:
-// nothing else is damaged, and a copy of the header is left.
-func (s *LogStore) chooseMisdirected() (offset uint64, may bool) {
-	w := s.run
+// chooseMisdirected chooses a sector of the newest batch, and reports whether the sector may be misdirected. Damage
+// limit 4 requires that nothing else is damaged, and that a copy of the batch's header survives.
+func (s *LogStore) chooseMisdirected() (offset uint64, allowed bool) {
+	run := s.run
 	b := &s.Layout.Batches[len(s.Layout.Batches)-1]
 	offset = b.Offset + s.Draw(b.Bytes/logBlockBytes)*logBlockBytes
 	switch {
-	case w.Healed || !b.keepsHeaderCopy(offset):
+	case run.Healed || !b.keepsHeaderCopy(offset):
 		return 0, false
-	case w.Options.UnsurvivableDamage:
+	case run.Options.UnsurvivableDamage:
 		return offset, true
 	}
 	return offset, s.disk.Host.MayDamage()
@@ -195,11 +197,11 @@ func (s *LogStore) chooseMisdirected() (offset uint64, may bool) {
 // misdirect writes a batch except for one sector, which is dropped or overwrites only redundant
 // data.
 func (s *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
-	w := s.run
+	run := s.run
 	var to *device.Location
 	switch s.Draw(4) {
 	case 0:
-		w.Coverage[coverage.LostWrites]++
+		run.Coverage[coverage.LostWrites]++
 	case 1:
 		if b := s.ChooseProvenBatch(); b != nil {
 			to = &device.Location{File: b.File, Offset: b.RedundantHeader()}
@@ -208,9 +210,9 @@ func (s *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 		to = s.ChooseUnusedByte()
 	}
 	if to != nil {
-		w.Coverage[coverage.MisdirectedWrites]++
+		run.Coverage[coverage.MisdirectedWrites]++
 	}
-	w.Tracef(s.owner, "has a disk that puts a part of a write in the wrong place, or nowhere")
+	run.Tracef(s.owner, "has a disk that misdirects or drops a sector of a write")
 	s.Misdirected = device.Location{File: o.File, Offset: s.Layout.Batches[len(s.Layout.Batches)-1].Offset}
 	for _, index := range s.entriesIn(s.disk, o.File, offset) {
 		s.disk.MarkBodyLost(index)
@@ -218,8 +220,8 @@ func (s *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	return s.Device.Misdirect(o.Number, offset, to)
 }
 
-// spareLastBatch undoes damage to the last batch, which no log could distinguish from a torn
-// write (damage limit 5).
+// spareLastBatch undoes the damage of a misdirected write if the damaged batch is still the last durable batch, because
+// recovery could not distinguish that damage from a torn write (damage limit 5).
 func (s *LogStore) spareLastBatch() {
 	if s.Misdirected != (device.Location{}) && !s.Layout.Proves(s.Misdirected.File, s.Misdirected.Offset) {
 		s.Device.ClearCorruption(s.Misdirected.File, s.Misdirected.Offset)

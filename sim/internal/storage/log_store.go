@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A LogStore is the log engine that servers run on, on a simulated device, driven as
-// docs/internals/wal.md says. The run decides what the device does, and when.
+// A LogStore runs the servers' write-ahead log on a simulated device, and drives the log as docs/internals/wal.md
+// describes. The run's decisions determine when the device's operations complete, and which of them fail.
 type LogStore struct {
 	run     *runstate.RunState
 	owner   *runstate.Process
@@ -25,33 +25,33 @@ type LogStore struct {
 	Log     *wal.Log
 	Refusal *wal.DamageError // why the log can't be opened, or nil
 	Layout  Layout
-	Touched bool // something was damaged since it was opened
+	Touched bool // the device was damaged after the log was last opened
 
-	endMarkerDue bool   // its event is queued
+	endMarkerDue bool   // an EndMarker event is queued
 	wroteAt      uint64 // when the last write was given to the log
 
-	Slowness      uint64 // the factor on all delays
+	Slowness      uint64 // the factor by which delays are multiplied until SlowUntil
 	SlowUntil     uint64
-	Tears         bool            // the power fails before the next sync is complete
-	MisdirectNext bool            // a sector of the next batch is misdirected
-	Misdirected   device.Location // the batch with a misdirected sector
-	Stale         device.Location // a sector that one read finds as it was before it was written
+	Tears         bool            // makes the power fail during the next sync
+	MisdirectNext bool            // makes a sector of the next batch go to the wrong place
+	Misdirected   device.Location // the location of the batch that has a misdirected sector
+	Stale         device.Location // a sector for which a single read returns zeros
 
-	Taking  bool // a snapshot is on its way to the device
-	Taken   raft.Snapshot
-	Through raft.Index // up to where the log may go then
-	Since   uint64     // when it was put aside
+	Taking  bool          // a snapshot is being written to the device
+	Taken   raft.Snapshot // the snapshot that is being written
+	Through raft.Index    // the index up to which the log may be compacted once the snapshot is durable
+	Since   uint64        // when the snapshot was taken
 }
 
-// endMarkerAfter is how long nothing is written before the log gets an end marker.
+// endMarkerAfter is how long the log must be idle before it gets an end marker.
 const endMarkerAfter = 100 * options.Millisecond
 
-// logSegmentBytes is the size of a segment: the smallest possible, so that logs have
-// several.
+// logSegmentBytes is the usual size of a segment. It is the smallest possible size, so that even short logs have
+// several segments.
 const logSegmentBytes = 64 << 10
 
-// segmentBytes is the size of a run's: larger where the commands of a custom workload would
-// not fit, because an entry never spans segments.
+// segmentBytes returns the size of a run's segments. It exceeds logSegmentBytes if a custom workload has large
+// commands, because an entry never spans segments.
 func segmentBytes(o *options.Options) uint32 {
 	return logSegmentBytes * (1 + 2*o.MaxMessageBytes/logSegmentBytes)
 }
@@ -59,7 +59,7 @@ func segmentBytes(o *options.Options) uint32 {
 // Draw implements [device.Choices].
 func (s *LogStore) Draw(bound uint64) uint64 { return s.run.Decisions.Draw(bound) }
 
-// format begins an empty store on an empty device.
+// format creates an empty store on an empty device.
 func (s *LogStore) format() {
 	o := &s.run.Options
 	s.Options = wal.Options{
@@ -77,10 +77,10 @@ func (s *LogStore) format() {
 	s.open()
 }
 
-// logBlockBytes is what the device writes at once.
+// logBlockBytes is the size of the device's sectors and of the log's blocks.
 const logBlockBytes = 512
 
-// fates are those that the options allow to unsynced sectors.
+// fates returns what a crash may do to an unsynced sector, according to the options.
 func fates(o *options.Options) (fates device.Fate) {
 	if o.LostSectors {
 		fates |= device.Lost
@@ -94,18 +94,18 @@ func fates(o *options.Options) (fates device.Fate) {
 	return fates
 }
 
-// open opens what is on the device, and updates the reference logs to what was kept.
-// A log that can't be opened says why.
+// open recovers the log from the device, and updates DurableLog with the writes that survived. If the log is too
+// damaged to be opened, open sets Refusal.
 func (s *LogStore) open() {
 	d := s.disk
-	w := s.run
+	run := s.run
 	s.endMarkerDue = false
 	s.Taking = false
 	s.Tears = false
 	s.MisdirectNext = false
 	s.Touched = false
 	s.Refusal = nil
-	s.Layout.Syncing = 0 // operations are numbered anew
+	s.Layout.Syncing = 0 // The reopened log numbers its operations from the start.
 	var report *wal.Report
 	for failures := 0; ; failures++ {
 		log, found, err := wal.Open(s.Options, s.Device, s)
@@ -118,44 +118,49 @@ func (s *LogStore) open() {
 			return
 		}
 		if failures == 3 {
-			w.Fail("store", "the log of server %d can't be opened: %v", s.owner.ID, err)
+			run.Fail("store", "the log of server %d can't be opened: %v", s.owner.ID, err)
 			return
 		}
-		w.Coverage[coverage.FailedSyncs]++
-		s.Device.CrashProcess() // the operator restarts the server
+		run.Coverage[coverage.FailedSyncs]++
+		s.Device.CrashProcess() // The operator restarts the server.
 	}
 	if report.TornBytes > 0 {
-		w.Coverage[coverage.TornBatches]++
-		w.Tracef(s.owner, "has half a write at the end of its log, and leaves it out")
+		run.Coverage[coverage.TornBatches]++
+		run.Tracef(s.owner, "has half a write at the end of its log, and leaves it out")
 	}
-	w.Coverage[coverage.RepairedHeaders] += report.Copies
+	run.Coverage[coverage.RepairedHeaders] += report.Copies
 	d.Storage = s.Log
 	d.Unrecoverable = false
 	d.advance()
 	s.checkRecovery(d, report)
 }
 
-// checkRecovery checks that as many writes are left as were durable, and no more than there
-// were; and that no body is lost but those that were damaged.
+// checkRecovery checks that the recovered log contains every durable write and no write that was never made. It also
+// checks that the log has lost only bodies that a fault has damaged.
 func (s *LogStore) checkRecovery(d *Disk, report *wal.Report) {
-	w := s.run
+	run := s.run
 	if number, _ := s.Log.Durable(); number != d.Number {
-		w.Fail("store", "the store of server %d has kept %d writes, of which %d were durable", s.owner.ID, number, d.Number)
+		run.Fail("store", "the store of server %d has kept %d writes, of which %d were durable", s.owner.ID, number, d.Number)
 	}
 	for _, index := range report.Damaged {
 		file, offset, size, _ := s.Log.Body(index)
 		stale := s.Stale.File == file && s.Stale.Offset < offset+uint64(size) && offset < s.Stale.Offset+logBlockBytes
 		if !stale && !slices.Contains(d.LostBodies, index) && !s.Device.IsCorrupt(file, offset, uint64(size)) {
-			w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
+			s.failForLostBody(index)
 		}
 	}
 	d.LostBodies = append(d.LostBodies[:0], report.Damaged...)
 	s.Stale = device.Location{}
 }
 
+// failForLostBody fails the run because the log has lost a body that no fault has damaged.
+func (s *LogStore) failForLostBody(index raft.Index) {
+	s.run.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
+}
+
 // crash crashes the process or the whole machine, and reopens the log.
 func (s *LogStore) crash() {
-	w := s.run
+	run := s.run
 	s.spareLastBatch()
 	before := s.Device.Losses()
 	switch {
@@ -163,21 +168,21 @@ func (s *LogStore) crash() {
 		s.Device.CrashMidWrite()
 	case s.Draw(2) == 0:
 		s.Device.CrashProcess()
-		if w.Options.FailedSyncs > 0 && !w.Healed && s.Draw(8) == 7 {
-			s.Device.Fail(wal.Sync) // the first after the restart
+		if run.Options.FailedSyncs > 0 && !run.Healed && s.Draw(8) == 7 {
+			s.Device.Fail(wal.Sync) // The first sync after the restart fails.
 		}
 	default:
 		s.Device.Crash()
 	}
 	after := s.Device.Losses()
-	w.Coverage[coverage.LostSectors] += after.Lost - before.Lost
-	w.Coverage[coverage.TornSectors] += after.Torn - before.Torn
-	w.Coverage[coverage.GarbageSectors] += after.Garbage - before.Garbage
+	run.Coverage[coverage.LostSectors] += after.Lost - before.Lost
+	run.Coverage[coverage.TornSectors] += after.Torn - before.Torn
+	run.Coverage[coverage.GarbageSectors] += after.Garbage - before.Garbage
 	s.open()
 }
 
-// CanStart reports whether the server can start: on what a crash has left, or, if that
-// was damaged beyond use, with an empty disk.
+// CanStart reports whether the log can be opened. It reopens the log first if the device was damaged in the meantime.
+// If the result is false, the server can start only with an empty disk.
 func (s *LogStore) CanStart() bool {
 	if s.Touched {
 		s.Device.CrashProcess()
@@ -195,7 +200,7 @@ func (s *LogStore) SchedulePending() {
 	s.markEndSoon()
 }
 
-// Submit implements [wal.Executor]. While a server is down nothing happens.
+// Submit implements [wal.Executor]. While the server is down, the operation waits for [LogStore.SchedulePending].
 func (s *LogStore) Submit(o wal.Operation) {
 	s.Device.Submit(o)
 	s.Layout.submitted(&o)
@@ -204,19 +209,20 @@ func (s *LogStore) Submit(o wal.Operation) {
 	}
 }
 
-// schedule has an operation be complete some time later. A sync takes the longest.
+// schedule queues the event that completes an operation. A sync takes a random time, and all other operations take a
+// short, fixed time.
 func (s *LogStore) schedule(o *wal.Operation) {
-	w := s.run
+	run := s.run
 	server := s.owner
-	delay := w.Options.DiskDelayMin / 4
+	delay := run.Options.DiskDelayMin / 4
 	if o.Kind == wal.Sync || o.Kind == wal.SyncDirectory {
-		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax) + w.SlownessOf(server).Sync
+		delay = run.Decisions.Between(run.Options.DiskDelayMin, run.Options.DiskDelayMax) + run.SlownessOf(server).Sync
 	}
-	if w.Now < s.SlowUntil {
+	if run.Now < s.SlowUntil {
 		delay *= s.Slowness
 	}
-	at := max(w.Now, s.disk.HungUntil) + delay
-	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: server.Slot, Boot: server.Boot, Value: o.Number})
+	at := max(run.Now, s.disk.HungUntil) + delay
+	run.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: server.Slot, Boot: server.Boot, Value: o.Number})
 }
 
 // complete performs an operation, after earlier ones on the same file, and reports whether the
@@ -231,7 +237,7 @@ func (s *LogStore) complete(number uint64) bool {
 		o := *first
 		done = o.Number == number
 		if s.Tears && o.Kind == wal.Sync {
-			panic(s.owner) // as CrashPoint does
+			panic(s.owner) // This crashes the server, as Process.CrashPoint does.
 		}
 		_, err := s.perform(o)
 		s.countFailure(&o, err)
@@ -241,14 +247,14 @@ func (s *LogStore) complete(number uint64) bool {
 		s.Log.Complete(o.Number, err)
 	}
 	if s.Log.Room().Entries == 0 && !s.endMarkerDue {
-		s.markEndSoon() // which asks again for space
+		s.markEndSoon() // MarkLogEnd makes the log try again to allocate space.
 	}
 	now, code := s.Log.Durable()
 	return now > durable || code != raft.OK
 }
 
-// firstBefore is the first operation that waits on the file of another, or that one;
-// nil if that one does not wait.
+// firstBefore returns the earliest waiting operation on the same file as the operation with the given number, which may
+// be that operation itself. It returns nil if no operation with that number is waiting.
 func (s *LogStore) firstBefore(number uint64) *wal.Operation {
 	waiting := s.Device.Waiting()
 	for i := range waiting {
@@ -265,7 +271,7 @@ func (s *LogStore) firstBefore(number uint64) *wal.Operation {
 	return nil
 }
 
-// drain carries everything out at once.
+// drain flushes the log, and completes all its operations at once.
 func (s *LogStore) drain() {
 	s.Log.Flush()
 	for len(s.Device.Waiting()) > 0 {
@@ -273,7 +279,7 @@ func (s *LogStore) drain() {
 	}
 }
 
-// wrote notes that something was written, after which the log needs an end marker.
+// wrote records the time of a write, and makes sure that an end marker will follow.
 func (s *LogStore) wrote() {
 	s.wroteAt = s.run.Now
 	if !s.endMarkerDue && s.owner.Up {
@@ -281,24 +287,26 @@ func (s *LogStore) wrote() {
 	}
 }
 
+// markEndSoon queues the event that calls MarkLogEnd, for the time when the log will have been idle for long enough.
 func (s *LogStore) markEndSoon() {
 	s.endMarkerDue = true
-	w := s.run
+	run := s.run
 	server := s.owner
-	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, s.wroteAt+endMarkerAfter), Kind: events.EndMarker, Server: server.Slot, Boot: server.Boot})
+	at := max(run.Now+options.Millisecond, s.wroteAt+endMarkerAfter)
+	run.Queue.Push(events.Event{At: at, Kind: events.EndMarker, Server: server.Slot, Boot: server.Boot})
 }
 
-// MarkLogEnd writes an end marker, if nothing was written for a while. It also
-// asks for space again if there was none.
+// MarkLogEnd writes an end marker if nothing was written for a while. If the disk was full, this also makes the log try
+// again to allocate space.
 func (s *LogStore) MarkLogEnd() {
-	w := s.run
+	run := s.run
 	s.endMarkerDue = false
-	if w.Now >= s.wroteAt+endMarkerAfter {
+	if run.Now >= s.wroteAt+endMarkerAfter {
 		if s.Log.NeedsEndMarker() {
-			w.Coverage[coverage.EndMarkers]++
+			run.Coverage[coverage.EndMarkers]++
 		}
 		s.Log.WriteEndMarker()
-		s.wroteAt = w.Now
+		s.wroteAt = run.Now
 	}
 	var stored raft.Stored
 	s.Log.Stored(&stored)
@@ -318,19 +326,20 @@ func (s *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
 // VerifyEntries checks that all entries read back as written, except those whose bodies are known
 // to be lost.
 func (s *LogStore) VerifyEntries(d *Disk) {
-	w := s.run
+	run := s.run
 	for index := d.DurableLog.Base + 1; index <= d.DurableLog.Last; {
-		count := s.Log.Entries(index, d.DurableLog.Last, 1<<30, w.Scratch[:])
-		for i := range w.Scratch[:count] {
-			e := &w.Scratch[i]
-			if referencelog.HashEntry(d.DurableLog.At(e.Index-1).Hash, e) != d.DurableLog.At(e.Index).Hash || e.Term != d.DurableLog.At(e.Index).Term {
-				w.Fail("store", "the store of server %d gives another entry %d than was written", s.owner.ID, e.Index)
+		count := s.Log.Entries(index, d.DurableLog.Last, 1<<30, run.Scratch[:])
+		for i := range run.Scratch[:count] {
+			e := &run.Scratch[i]
+			written := d.DurableLog.At(e.Index)
+			if referencelog.HashEntry(d.DurableLog.At(e.Index-1).Hash, e) != written.Hash || e.Term != written.Term {
+				run.Fail("store", "the store of server %d returns an entry %d that differs from what was written", s.owner.ID, e.Index)
 				return
 			}
 		}
 		if count == 0 {
 			if !slices.Contains(d.LostBodies, index) {
-				w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
+				s.failForLostBody(index)
 				return
 			}
 			count = 1

@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// MarkBodyLost notes that the body of an entry is lost.
+// MarkBodyLost records that the body of an entry is lost.
 func (d *Disk) MarkBodyLost(index raft.Index) {
 	if !slices.Contains(d.LostBodies, index) {
 		d.LostBodies = append(d.LostBodies, index)
@@ -14,7 +14,8 @@ func (d *Disk) MarkBodyLost(index raft.Index) {
 	}
 }
 
-// Room implements [raft.Storage]. It reports the first lost body.
+// Room implements [raft.Storage]. For the stores in memory, whose damage exists only in LostBodies, it adds the first
+// lost body to the result.
 func (d *Disk) Room() raft.Room {
 	d.Run.Acting = d.Owner
 	room := d.Storage.Room()
@@ -24,12 +25,12 @@ func (d *Disk) Room() raft.Room {
 	return room
 }
 
-// Entries implements [raft.Storage]. It stops before a lost body, whose bytes a memory store
-// still has.
+// Entries implements [raft.Storage]. It stops before the first lost body, although a store in memory still has the
+// bytes of that body.
 func (d *Disk) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	for _, index := range d.LostBodies {
 		if d.Wal != nil || d.Flash != nil {
-			break // it finds that by itself
+			break // These stores detect the damage themselves, by their checksums.
 		}
 		if index >= first {
 			last = min(last, index-1)
@@ -66,8 +67,8 @@ func (d *Disk) updateLostBodies(w *raft.Write) {
 // FirstLost returns the first index in (after, through] whose body is known to be lost, or 0.
 func (d *Disk) FirstLost(after, through raft.Index) raft.Index {
 	if d.Wal != nil {
-		if hole := d.Storage.Room().Damaged; hole > after && hole <= through {
-			return hole
+		if damaged := d.Storage.Room().Damaged; damaged > after && damaged <= through {
+			return damaged
 		}
 		return 0
 	}
@@ -79,12 +80,12 @@ func (d *Disk) FirstLost(after, through raft.Index) raft.Index {
 	return 0
 }
 
-// ReadsHaveNoSideEffects reports whether reading has no side effects. A log engine finds damage by reading,
-// so a scan would trigger an earlier repair.
+// ReadsHaveNoSideEffects reports whether a check can read the store without changing the run. A write-ahead log
+// discovers damage by reading, so a scan of a damaged log would trigger an earlier repair.
 func (d *Disk) ReadsHaveNoSideEffects() bool {
-	return d.Wal == nil || len(d.LostBodies) == 0 && !d.Unrecoverable && d.Wal.Refusal == nil
+	return d.Wal == nil || (len(d.LostBodies) == 0 && !d.Unrecoverable && d.Wal.Refusal == nil)
 }
 
-// MayCorruptSnapshots reports whether a snapshot may have been corrupted since the store was
-// opened. Loading or receiving one detects that by its digest.
+// MayCorruptSnapshots reports whether faults can corrupt this store's snapshots. A server that loads or receives such a
+// snapshot detects the corruption by the snapshot's digest.
 func (d *Disk) MayCorruptSnapshots() bool { return d.Wal != nil }

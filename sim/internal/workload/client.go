@@ -11,47 +11,47 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Client does one operation after the other on the registers, within a session. It
-// asks one server after the other until it has an answer, or gives up.
+// A Client performs one operation at a time on the registers, and sends its commands within a session. It retries a
+// command, possibly at another server, until it gets a response or gives up.
 type Client struct {
 	Number   int
-	Session  uint64 // 0: it has none
-	Sequence uint64 // of its last command
-	Serial   uint64 // counts its operations, so that an answer to an earlier one is known
+	Session  uint64 // the ID of the client's session, or 0 if it has no session
+	Sequence uint64 // the sequence number of the client's last command
+	Serial   uint64 // numbers the client's operations, so that a late response to an earlier operation is recognized
 	Doing    clientState
-	Since    uint64    // when it began
-	retryAt  uint64    // when it asks again
-	Attempts int       // how many of its proposals a leader took
-	proposed raft.Term // in which the first was
-	floor    uint64    // the highest index that any client had seen when it began
-	where    uint8     // the register
+	Since    uint64    // when the current operation began
+	retryAt  uint64    // when the current request times out
+	Attempts int       // how many copies of the current command may have reached a leader's log
+	proposed raft.Term // the term in which a leader first accepted the current command, or 0
+	floor    uint64    // the highest log index that any client had seen when the operation began
+	register uint8     // the register of the current operation
 	Input    linearizability.RegisterInput
-	invoked  int64
-	lost     []abandonedCommand // of this session, given up and perhaps not over
+	invoked  int64              // the history's timestamp for the start of the operation
+	lost     []abandonedCommand // the session's abandoned commands that may still take effect
 
-	command    []byte // of a custom workload: what is asked, header included
-	customLost int    // and how many before it were given up and are perhaps not over
+	command    []byte // with a custom workload, the current query, or the current command with its session header
+	customLost int    // with a custom workload, the number of abandoned commands that may still take effect
 }
 
 // clientState is what a client is doing.
 type clientState uint8
 
-// What clients do.
+// The states of a client.
 const (
-	Idle clientState = iota
-	opening
-	Commanding
-	reading
+	Idle       clientState = iota // has no operation in progress
+	Opening                       // waits for a session to be opened
+	Commanding                    // waits for the response to a command
+	Reading                       // waits for the result of a read
 )
 
-// A abandonedCommand is an operation in a register's history that was given up.
+// An abandonedCommand locates an abandoned operation in the history.
 type abandonedCommand struct {
-	where uint8
-	at    int
+	register uint8
+	at       int // the operation's index in the register's history
 }
 
-// ClientsAct is the event of the clients' next operations: some of them propose
-// commands together, or one reads.
+// ClientsAct handles a Client event, and schedules the next such event. Either some clients propose a batch of
+// commands, or one client reads.
 func (w *Workload) ClientsAct() {
 	o := &w.Options
 	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.ClientEvery/2, 2*o.ClientEvery), Kind: events.Client})
@@ -78,22 +78,22 @@ func (w *Workload) ClientsAct() {
 	}
 }
 
-// next is the client whose turn it is to propose, or to read: each comes round.
+// next advances a round-robin index, Turn or readTurn, and returns the client whose turn it is.
 func (w *Workload) next(turn *int) *Client {
 	*turn = (*turn + 1) % len(w.Clients)
 	return &w.Clients[*turn]
 }
 
-// NextReader is an idle client, or nil if all wait for answers. One that has waited
-// too long for a read does not any longer.
+// NextReader returns a client that can begin a read, or nil if all clients are busy. A client whose earlier read has
+// timed out abandons that read.
 func (w *Workload) NextReader() *Client {
 	if w.Custom != nil {
 		return w.customReader()
 	}
 	for range w.Clients {
 		c := w.next(&w.readTurn)
-		if c.Doing == reading && c.retryAt <= w.Now {
-			w.History.close(c.where)
+		if c.Doing == Reading && c.retryAt <= w.Now {
+			w.History.close(c.register)
 			c.Doing = Idle
 		}
 		if c.Doing == Idle {
@@ -103,16 +103,15 @@ func (w *Workload) NextReader() *Client {
 	return nil
 }
 
-// nextCommand has a client write its next command, and returns its length: a new one,
-// or the last one again if it has waited long enough. It returns 0 if there is
-// nothing to do.
+// nextCommand encodes a client's next command into a buffer, and returns the command's length. The command is either
+// new, or a retry after a timeout. nextCommand returns 0 if the client has nothing to send.
 func (w *Workload) nextCommand(c *Client, into []byte) int {
 	if c.Doing != Idle && c.retryAt > w.Now {
 		return 0
 	}
 	switch c.Doing {
-	case reading:
-		w.History.close(c.where)
+	case Reading:
+		w.History.close(c.register)
 		c.Doing = Idle
 		w.traceAbandoned(c, "gives up")
 	case Commanding:
@@ -121,19 +120,19 @@ func (w *Workload) nextCommand(c *Client, into []byte) int {
 		} else {
 			w.Coverage[coverage.Retries]++
 		}
-	case Idle, opening:
+	case Idle, Opening:
 	}
 	if c.Doing == Idle && !w.beginCommand(c) {
 		return 0
 	}
 	c.retryAt = w.Now + w.requestTimeout()
-	if c.Doing == opening {
+	if c.Doing == Opening {
 		return session.PutOpen(into)
 	}
 	return c.Put(into)
 }
 
-// requestTimeout is how long clients wait for an answer.
+// requestTimeout returns how long clients wait for a response before they retry.
 func (w *Workload) requestTimeout() uint64 {
 	if w.Healed {
 		return w.Options.ElectionTimeout / 4
@@ -141,43 +140,43 @@ func (w *Workload) requestTimeout() uint64 {
 	return w.Options.RequestTimeout
 }
 
-// beginCommand has an idle client begin an operation. It returns false if the registers it
-// would like are too busy.
+// beginCommand makes an idle client begin a command, or open a session if it has none. It returns false if no register
+// can take another operation.
 func (w *Workload) beginCommand(c *Client) bool {
 	c.Since = w.Now
 	c.Attempts = 0
 	c.proposed = 0
 	c.Serial++
 	if c.Session == 0 {
-		c.Doing = opening
+		c.Doing = Opening
 		return true
 	}
-	where, found := w.History.choose(w.chooseRegister())
+	target, found := w.History.choose(w.chooseRegister())
 	if !found {
 		return false
 	}
 	w.counter++
 	c.Doing = Commanding
-	c.where = where
+	c.register = target
 	c.Sequence++
 	c.Input = linearizability.RegisterInput{Kind: linearizability.Write, Value: w.counter}
 	switch w.Decisions.Draw(4) {
 	case 1:
-		if w.History.blind[where] < blindMax {
+		if w.History.unknown[target] < unknownMax {
 			c.Input.Kind = linearizability.Add
 			c.Input.Value = 1 + w.Decisions.Draw(8)
 		}
 	case 2, 3:
 		c.Input.Kind = linearizability.CompareAndSwap
-		c.Input.Expected = w.History.last[where]
+		c.Input.Expected = w.History.last[target]
 	}
 	w.Invoke(c)
 	return true
 }
 
-// Invoke notes that a client begins an operation.
+// Invoke records that a client begins an operation.
 func (w *Workload) Invoke(c *Client) {
-	w.History.open(c.where)
+	w.History.open(c.register)
 	c.invoked = w.History.stamp()
 	if w.Emit != nil {
 		w.traceClient(trace.Invoke, c, c.describeRequest())
@@ -185,7 +184,7 @@ func (w *Workload) Invoke(c *Client) {
 	c.floor = w.witness.Told()
 }
 
-// chooseRegister is uniform, or prefers some.
+// chooseRegister chooses a register at random. With Options.HotRegisters, it usually chooses one of the hot registers.
 func (w *Workload) chooseRegister() uint8 {
 	choice := w.Decisions.Draw(register.Registers)
 	if w.Options.HotRegisters > 0 && w.Decisions.Draw(4) != 0 {
@@ -194,17 +193,17 @@ func (w *Workload) chooseRegister() uint8 {
 	return uint8(choice)
 }
 
-// Put writes a client's command.
+// Put encodes the client's current command, with its session header, into a buffer, and returns the length.
 func (c *Client) Put(into []byte) int {
 	command := into[session.HeaderBytes:]
 	length := 0
 	switch c.Input.Kind {
 	case linearizability.Write:
-		length = register.PutWrite(command, c.where, c.Input.Value)
+		length = register.PutWrite(command, c.register, c.Input.Value)
 	case linearizability.Add:
-		length = register.PutAdd(command, c.where, c.Input.Value)
+		length = register.PutAdd(command, c.register, c.Input.Value)
 	case linearizability.CompareAndSwap:
-		length = register.PutCompareAndSwap(command, c.where, c.Input.Expected, c.Input.Value)
+		length = register.PutCompareAndSwap(command, c.register, c.Input.Expected, c.Input.Value)
 	case linearizability.Read:
 	}
 	return session.PutCommand(into, c.Session, c.Sequence, length)
@@ -217,22 +216,22 @@ func (w *Workload) giveUp(c *Client) {
 	c.Doing = Idle
 	w.traceAbandoned(c, "gives up")
 	if c.Attempts == 0 {
-		w.History.close(c.where) // no leader has accepted it
+		w.History.close(c.register) // No leader has accepted the command, so it has no effect.
 		return
 	}
 	w.History.lost++
-	c.lost = append(c.lost, abandonedCommand{c.where, w.History.abandon(c)})
+	c.lost = append(c.lost, abandonedCommand{c.register, w.History.abandon(c)})
 }
 
-// lostMax is how many operations may be open: with no more commands given up than
-// that leaves, every client finds a register for its next one.
+// lostMax is how many operations may be open on all registers together. Clients abandon a command only while that
+// leaves room for one more operation of each client, so that abandoned commands can't block all registers.
 const lostMax = openMax * register.Registers
 
 // Answered delivers the response to a client's proposal. It reports whether the client received
 // it and was still waiting.
 func (w *Workload) Answered(c *Client, serial uint64, response []byte) bool {
-	if c.Serial != serial || c.Doing == Idle || c.Doing == reading {
-		return false // late: it has given up, or has another answer
+	if c.Serial != serial || c.Doing == Idle || c.Doing == Reading {
+		return false // The response is late: the client has given up, or already has a response.
 	}
 	if w.Decisions.Chance(w.Options.LostResponses) && !w.Healed {
 		w.Coverage[coverage.LostResponses]++
@@ -241,7 +240,7 @@ func (w *Workload) Answered(c *Client, serial uint64, response []byte) bool {
 	w.Evaluated[rules.AtAnswer]++
 	status, id, wrapped := session.ParseResponse(response)
 	switch {
-	case status == session.Opened && c.Doing == opening:
+	case status == session.Opened && c.Doing == Opening:
 		c.Session = id
 		c.Sequence = 0
 		c.Doing = Idle
@@ -256,7 +255,7 @@ func (w *Workload) Answered(c *Client, serial uint64, response []byte) bool {
 	return true
 }
 
-// handleDone handles an applied command. Earlier commands of its session can no longer take
+// handleDone handles the response to an applied command. The earlier commands of the same session can no longer take
 // effect.
 func (w *Workload) handleDone(c *Client, response []byte) {
 	if w.Custom != nil {
@@ -279,20 +278,20 @@ func (w *Workload) handleDone(c *Client, response []byte) {
 	c.Doing = Idle
 }
 
-// handleSessionEnded handles a command whose session has ended. It can no longer take effect, and
-// had none if it was proposed only once.
+// handleSessionEnded handles a command that was rejected because its session has ended. The command can no longer take
+// effect. If it was proposed more than once, another copy may have taken effect before the session ended.
 func (w *Workload) handleSessionEnded(c *Client) {
 	w.Coverage[coverage.EndedSessions]++
 	if w.Custom != nil {
 		w.handleCustomSessionEnded(c)
 		return
 	}
-	w.traceAbandoned(c, "has no session any more for")
+	w.traceAbandoned(c, "loses its session during")
 	w.closeAbandoned(c)
 	if c.Attempts > 1 {
-		w.History.closeAbandoned(c.where, w.History.abandon(c))
+		w.History.closeAbandoned(c.register, w.History.abandon(c))
 	} else {
-		w.History.close(c.where)
+		w.History.close(c.register)
 	}
 	c.Session = 0
 	c.Doing = Idle
@@ -300,15 +299,14 @@ func (w *Workload) handleSessionEnded(c *Client) {
 
 // closeAbandoned records that a client's abandoned commands can no longer take effect.
 func (w *Workload) closeAbandoned(c *Client) {
-	for _, l := range c.lost {
-		w.History.closeAbandoned(l.where, l.at)
+	for _, command := range c.lost {
+		w.History.closeAbandoned(command.register, command.at)
 	}
 	w.History.lost -= len(c.lost)
 	c.lost = c.lost[:0]
 }
 
-// WaitingClient is a client that still waits for the answer to an operation it began
-// before a time, or nil.
+// WaitingClient returns a client that still waits for an operation that began before the given time, or nil.
 func (w *Workload) WaitingClient(before uint64) *Client {
 	for i := range w.Clients {
 		if c := &w.Clients[i]; c.Doing != Idle && c.Since < before {

@@ -9,53 +9,52 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// A Custom workload replaces the registers and their clients by a test's own. Package simtest
-// implements it.
+// A Custom workload replaces the registers and their clients with a test's own state machine and clients. Package
+// simtest implements this interface.
 //
-// Its methods are called by the run that it was given to, in one goroutine.
+// The run calls all methods from a single goroutine.
 type Custom interface {
-	// Begin is called first.
+	// Begin is called before any other method.
 	Begin(*Run)
-	// Machine makes the machine of a server that starts, in its first state and
-	// within a table of sessions. Servers are numbered from 1.
+	// Machine returns a new state machine for a server that starts. The state machine must be in its initial state, and
+	// wrapped in a session table. Servers are numbered from 1.
 	Machine(server int) statemachine.Machine
-	// Next is what a client does next: a command or a question, to be asked until
-	// Answered or Lost. Clients are numbered from 0.
+	// Next returns a client's next command, or its next query if question is true. The client retries until the run
+	// calls Answered or Lost. Clients are numbered from 0.
 	Next(client int) (body []byte, question bool)
 	// Answered delivers the response. fresh is false for a read that may be stale.
 	Answered(client int, response []byte, fresh bool)
-	// Lost is called when a client abandons its command, which may have taken effect, or may
-	// still.
+	// Lost is called when a client abandons its command. The command may already have taken effect, or may take effect
+	// later.
 	Lost(client int)
 	// Over is called when a client's abandoned commands can no longer take effect.
 	Over(client int)
-	// End is called when the run is over, if no rule was broken.
+	// End is called at the end of the run, unless an invariant was violated.
 	End()
 }
 
 // A Run is the run that a custom workload takes part in.
 type Run struct{ Workload *Workload }
 
-// Draw is a choice below a bound, which must not be zero, from the run's decisions. Zero
-// should be the quiet choice.
+// Draw returns a number below bound, which must not be zero, from the run's decisions. Let zero stand for the simplest
+// choice, because shrinking replaces choices with zero.
 func (r *Run) Draw(bound uint64) uint64 { return r.Workload.Decisions.Draw(bound) }
 
-// Now is the true time since the start, in nanoseconds.
+// Now returns the simulated time since the start of the run, in nanoseconds.
 func (r *Run) Now() uint64 { return r.Workload.Now }
 
-// Fail ends the run: a rule is broken. The first failure counts.
+// Fail ends the run because the named invariant was violated. Only the first failure of a run is reported.
 func (r *Run) Fail(rule, what string) { r.Workload.Fail(rule, "%s", what) }
 
-// customLostEvery is the minimum number of answers between two abandoned commands. Only one may
-// be open at a time, because each doubles the linearizability search.
+// customLostEvery is the minimum number of responses between two abandoned commands. In addition, clients give up on
+// only one command at a time, because each unknown outcome doubles the work of the linearizability search.
 const customLostEvery = 16
 
-// sessionLength is how many operations a custom client does in a session, on average,
-// before it begins anew as if it had been started again. That gives the cluster
-// something to commit even where clients do nothing but ask.
+// sessionLength is the average number of operations after which a custom client opens a new session, as if it had been
+// restarted. Opening sessions gives the cluster entries to commit even if the clients only send queries.
 const sessionLength = 32
 
-// customClientsAct lets some custom clients act: one reads, or some propose together.
+// customClientsAct is ClientsAct for a custom workload: either one client reads, or some clients propose a batch.
 func (w *Workload) customClientsAct(s *cluster.Server) {
 	if w.Quiet || w.Now < w.faults.QuietUntil {
 		return
@@ -74,12 +73,12 @@ func (w *Workload) customClientsAct(s *cluster.Server) {
 		}
 		w.continueCustom(c)
 		bytes += len(c.command)
-		if len(w.proposers) > 0 && (c.Doing == reading || bytes > int(w.Options.MaxMessageBytes)) {
-			w.Turn = before // the next time it is the first
+		if len(w.proposers) > 0 && (c.Doing == Reading || bytes > int(w.Options.MaxMessageBytes)) {
+			w.Turn = before // This client goes first next time.
 			break
 		}
 		c.retryAt = w.Now + w.requestTimeout()
-		if c.Doing == reading {
+		if c.Doing == Reading {
 			w.readCustom(s, c)
 			return
 		}
@@ -90,7 +89,8 @@ func (w *Workload) customClientsAct(s *cluster.Server) {
 	}
 }
 
-// continueCustom has a client wait for its command a little longer, or begin something.
+// continueCustom prepares a custom client's next request, which is either a retry of its current operation or a new
+// operation.
 func (w *Workload) continueCustom(c *Client) {
 	if w.mayAbandonCustom(c) && w.Decisions.Chance(w.Options.GiveUps) {
 		w.Coverage[coverage.GivenUp]++
@@ -108,7 +108,7 @@ func (w *Workload) continueCustom(c *Client) {
 		c.Session = 0
 	}
 	if c.Session == 0 {
-		c.Doing = opening
+		c.Doing = Opening
 		c.command = append(c.command[:0], make([]byte, session.OpenBytes)...)
 		session.PutOpen(c.command)
 		return
@@ -116,7 +116,7 @@ func (w *Workload) continueCustom(c *Client) {
 	body, question := w.Custom.Next(c.Number)
 	w.Hash = runhash.MixBytes(w.Hash, body)
 	if question {
-		c.Doing = reading
+		c.Doing = Reading
 		c.command = append(c.command[:0], body...)
 		return
 	}
@@ -126,7 +126,7 @@ func (w *Workload) continueCustom(c *Client) {
 	session.PutCommand(c.command, c.Session, c.Sequence, len(body))
 }
 
-// proposeCustom proposes the commands of the proposers.
+// proposeCustom proposes the commands of the clients in proposers as one batch.
 func (w *Workload) proposeCustom(s *cluster.Server) {
 	for i, c := range w.proposers {
 		if w.Decisions.Chance(w.Options.LateRequests) && !w.Healed {
@@ -137,7 +137,7 @@ func (w *Workload) proposeCustom(s *cluster.Server) {
 	w.submit(s)
 }
 
-// readCustom asks a server, or another, a client's question.
+// readCustom sends a client's query either to s or to a random server.
 func (w *Workload) readCustom(s *cluster.Server, c *Client) {
 	mode := [...]raft.ReadMode{raft.Linearizable, raft.Linearizable, raft.Lease, raft.Stale}[w.Decisions.Draw(4)]
 	if w.Decisions.Draw(2) == 1 {
@@ -148,11 +148,11 @@ func (w *Workload) readCustom(s *cluster.Server, c *Client) {
 	}
 }
 
-// customReader is a client that waits for the answer to a question, and may as well
-// ask it somewhere else; or nil.
+// customReader returns a client that waits for the result of a query, or nil. The caller can send the same query to
+// another server, because a query has no effect.
 func (w *Workload) customReader() *Client {
 	for range w.Clients {
-		if c := w.next(&w.readTurn); c.Doing == reading {
+		if c := w.next(&w.readTurn); c.Doing == Reading {
 			return c
 		}
 	}
@@ -166,7 +166,7 @@ func (w *Workload) serveCustom(s *cluster.Server, q *Query) {
 	}
 }
 
-// customAnswered completes an operation.
+// customAnswered completes a custom client's operation, and passes the response to the custom workload.
 func (w *Workload) customAnswered(c *Client, response []byte, fresh bool) {
 	w.Hash = runhash.MixBytes(w.Hash, response)
 	if c.Doing == Commanding {
@@ -198,7 +198,7 @@ func (w *Workload) handleCustomSessionEnded(c *Client) {
 	c.Doing = Idle
 }
 
-// closeAbandonedCustom notes that what a client has lost can take effect no more.
+// closeAbandonedCustom records that a custom client's abandoned commands can no longer take effect.
 func (w *Workload) closeAbandonedCustom(c *Client) {
 	if c.customLost > 0 {
 		w.Custom.Over(c.Number)

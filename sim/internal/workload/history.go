@@ -11,26 +11,30 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// Bounds within which a search is cheap: operations open on one register at a time,
-// and operations on one until it must be alone with one of known outcome.
+// These limits keep the search for a linearization cheap. The search can split a register's history at an operation
+// that overlaps no other operation and whose outcome is known. The operations between two such points are a stretch.
 const (
-	openMax    = 5
+	// openMax is the largest number of concurrent operations on one register.
+	openMax = 5
+	// stretchMax is the length of a stretch at which clients let an operation run alone, to end the stretch.
 	stretchMax = linearizability.OperationsMax * 2 / 3
-	// An addition with an unknown outcome doubles what a register may hold; a
-	// write only adds to it.
-	blindMax = 2
+	// blindMax is the number of consecutive operations with unknown outcomes after which clients begin no more
+	// additions. An addition with an unknown outcome doubles the number of values that a register may hold, whereas
+	// such a write adds only one possible value.
+	unknownMax = 2
 )
 
-// A history is what clients have seen of each register.
+// A history records the clients' operations on each register, for the linearizability check. Its arrays are indexed by
+// register.
 type history struct {
-	stamps     int64
-	lost       int // operations given up that are not over
+	stamps     int64 // the last timestamp that was handed out
+	lost       int   // the number of abandoned operations that may still take effect
 	operations [register.Registers][]linearizability.RegisterOperation
-	opened     [register.Registers]int    // operations that are not over
-	stretch    [register.Registers]int    // operations since one was alone
-	alone      [register.Registers]bool   // the one that is open must stay alone
-	blind      [register.Registers]int    // operations of unknown outcome since one of known
-	last       [register.Registers]uint64 // what a register was last seen to hold
+	opened     [register.Registers]int    // the number of operations that are open
+	stretch    [register.Registers]int    // the number of operations in the current stretch
+	alone      [register.Registers]bool   // the open operation ends the stretch, so nothing may overlap it
+	unknown    [register.Registers]int    // the number of unknown outcomes since the last known outcome
+	last       [register.Registers]uint64 // the value that a client last saw
 }
 
 func (h *history) reset() {
@@ -39,20 +43,20 @@ func (h *history) reset() {
 		h.opened[i] = 0
 		h.stretch[i] = 0
 		h.alone[i] = false
-		h.blind[i] = 0
+		h.unknown[i] = 0
 		h.last[i] = 0
 	}
 	h.stamps = 0
 	h.lost = 0
 }
 
-// stamp is a time that differs from all before.
+// stamp returns a logical timestamp that is greater than all earlier timestamps.
 func (h *history) stamp() int64 {
 	h.stamps++
 	return h.stamps
 }
 
-// choose is the first register from one on that may take another operation.
+// choose returns the first register that can take another operation. It begins its search at from, and wraps around.
 func (h *history) choose(from uint8) (uint8, bool) {
 	for i := range uint8(register.Registers) {
 		at := (from + i) % register.Registers
@@ -63,61 +67,62 @@ func (h *history) choose(from uint8) (uint8, bool) {
 	return 0, false
 }
 
-// open notes that an operation begins.
+// open records that an operation on a register begins.
 func (h *history) open(at uint8) {
 	h.alone[at] = h.stretch[at] >= stretchMax
 	h.opened[at]++
 }
 
-// close ends an operation without adding it to the history.
+// close records that an operation on a register is no longer open. It adds nothing to the history.
 func (h *history) close(at uint8) { h.opened[at]-- }
 
 // Complete records the output of a client's operation.
 func (h *history) Complete(c *Client, out linearizability.RegisterOutput) {
-	h.stretch[c.where]++
-	if h.alone[c.where] {
-		h.stretch[c.where] = 0
+	h.stretch[c.register]++
+	if h.alone[c.register] {
+		h.stretch[c.register] = 0
 	}
-	h.blind[c.where] = 0
-	h.last[c.where] = out.Value
+	h.unknown[c.register] = 0
+	h.last[c.register] = out.Value
 	h.add(c, linearizability.RegisterOperation{Returned: h.stamp(), Output: out})
-	h.close(c.where)
+	h.close(c.register)
 }
 
 // abandon records an operation with unknown outcome and returns its position. It stays open until
 // closeAbandoned.
 func (h *history) abandon(c *Client) int {
-	h.stretch[c.where]++
-	h.blind[c.where]++
+	h.stretch[c.register]++
+	h.unknown[c.register]++
 	h.add(c, linearizability.RegisterOperation{Returned: linearizability.Open, Unknown: true})
-	return len(h.operations[c.where]) - 1
+	return len(h.operations[c.register]) - 1
 }
 
 // closeAbandoned records that an abandoned operation can no longer take effect.
-func (h *history) closeAbandoned(where uint8, at int) {
-	h.operations[where][at].Returned = h.stamp()
-	h.close(where)
+func (h *history) closeAbandoned(target uint8, at int) {
+	h.operations[target][at].Returned = h.stamp()
+	h.close(target)
 }
 
 func (h *history) add(c *Client, o linearizability.RegisterOperation) {
 	o.Client = c.Number
 	o.Invoked = c.invoked
 	o.Input = c.Input
-	h.operations[c.where] = append(h.operations[c.where], o)
+	h.operations[c.register] = append(h.operations[c.register], o)
 }
 
-// failIfBroken fails the run if a witness has found something.
+// failIfBroken fails the run if the witness has reported a violation.
 func (w *Workload) failIfBroken(rule linearizability.Rule, sentence string) {
 	if rule != linearizability.Holds {
 		w.Fail(string(rule), "%s", sentence)
 	}
 }
 
-// Executed tells the witness of the first time that an entry was applied anywhere.
+// Executed reports an entry to the witness, which learns the order of all commands in this way. It is called when the
+// first server applies the entry.
 func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 	id, sequence, command, ok := session.ParseCommand(machine.CommandOf(e.Data))
 	if e.Kind != raft.Command || !ok {
-		return // it opens a session
+		return // The entry is not a command within a session.
 	}
 	status, _, wrapped := session.ParseResponse(s.Machine.Answer(e.Index))
 	switch {
@@ -137,7 +142,7 @@ func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 		linearizability.RegisterOutput{Failed: outcome == register.Mismatch, Value: value}))
 }
 
-// inputOf is a command as the checks know it.
+// inputOf converts a command to the form that package linearizability uses.
 func inputOf(c *register.Command) linearizability.RegisterInput {
 	kinds := [...]linearizability.RegisterKind{
 		register.Write: linearizability.Write, register.Add: linearizability.Add,
@@ -146,7 +151,8 @@ func inputOf(c *register.Command) linearizability.RegisterInput {
 	return linearizability.RegisterInput{Kind: kinds[c.Kind], Value: c.Value, Expected: c.Expected}
 }
 
-// CheckHistories searches for an order that explains what clients have seen of each register.
+// CheckHistories checks that each register's history is linearizable, by searching for a sequential order that explains
+// all responses.
 func (w *Workload) CheckHistories() {
 	for i := range w.Clients {
 		if c := &w.Clients[i]; c.Doing == Commanding && c.Attempts > 0 {
@@ -167,7 +173,8 @@ func (w *Workload) CheckHistories() {
 	}
 }
 
-// detectDuplicate looks at a command that was not carried out again.
+// detectDuplicate is called for a duplicate that the session table has suppressed. It counts a rare event if the
+// command was first proposed in another term.
 func (w *Workload) detectDuplicate(e *raft.Entry, session, sequence uint64) {
 	for i := range w.Clients {
 		if c := &w.Clients[i]; c.Session == session && c.Sequence == sequence && c.proposed != 0 && c.proposed != e.Term {

@@ -45,14 +45,15 @@ func (w *Workload) OperatorActs() {
 	}
 }
 
-// TransferToAny transfers leadership to one of the members, now and then without naming one.
+// TransferToAny asks a server to transfer leadership to a random member. In one call of eight it passes the zero
+// member, which aborts a transfer that is in progress.
 func (w *Workload) TransferToAny(s *cluster.Server) {
 	configuration, _ := s.Driver.Node().Configuration()
 	to := raft.Member{}
 	if w.Decisions.Draw(8) != 7 {
 		members := configuration.AllMembers()
 		for skip := w.Decisions.Draw(uint64(w.Count)); skip > 0 && members&(members-1) != 0; skip-- {
-			members &= members - 1
+			members &= members - 1 // This removes the member with the lowest slot.
 		}
 		to = configuration.Members[membership.FirstSlot(members)]
 	}
@@ -71,8 +72,8 @@ func (w *Workload) Transfer(s *cluster.Server, to raft.Member) {
 	s.AfterDriverCall()
 }
 
-// Transferring is called when a leader sends TimeoutNow. An abort now comes too late to stop the
-// election, which tests the core's lease rule (§6.4.1).
+// Transferring is called when a leader sends TimeoutNow, and may schedule a fault or an abort of the transfer. Such an
+// abort comes too late to stop the election, so the old leader must not trust its lease afterwards (§6.4.1).
 func (w *Workload) Transferring(s *cluster.Server) {
 	w.faults.FaultOnEvent(faults.LeaderReceivesNothing)
 	if !w.Healed && w.Decisions.Chance(w.Options.AbortedTransfers) {
@@ -90,54 +91,53 @@ func (w *Workload) AbortTransfer(s *cluster.Server, boot uint32) {
 	s.AfterDriverCall()
 }
 
-// changeMembers asks the leader for some change. While a member that lost its
-// disk counts as a voter, or one misses the body of an entry, no others are
-// removed.
+// changeMembers asks the leader for a random membership change. It removes no voter while a lost disk is not yet
+// replaced or a server lacks the body of an entry, because the cluster may need every intact copy.
 func (w *Workload) changeMembers(s *cluster.Server) {
 	configuration, _ := s.Driver.Node().Configuration()
-	r := membership.List(configuration)
+	list := membership.List(configuration)
 	fewest := 2 + int(w.Decisions.Draw(2))
 	removing := !w.DiskLossPending() && w.DamagedServers() == 0
 	switch w.Decisions.Draw(8) {
-	case 0, 1: // a new learner
-		if other := w.AnyServer(); !r.Has(other.ID) && !other.Dead && r.VoterCount+r.LearnerCount < raft.MaxMembers {
-			r.AddLearner(other.Member)
+	case 0, 1: // Add a learner.
+		if other := w.AnyServer(); !list.Has(other.ID) && !other.Dead && list.VoterCount+list.LearnerCount < raft.MaxMembers {
+			list.AddLearner(other.Member)
 		}
-	case 2, 3: // learners become voters
-		for r.LearnerCount > 0 {
-			r.AddVoter(r.DropLearner(0))
+	case 2, 3: // Promote all learners.
+		for list.LearnerCount > 0 {
+			list.AddVoter(list.DropLearner(0))
 		}
-	case 4: // a voter leaves
-		if removing && r.VoterCount > fewest {
-			r.DropVoter(int(w.Decisions.Draw(uint64(r.VoterCount))))
+	case 4: // Remove a voter.
+		if removing && list.VoterCount > fewest {
+			list.DropVoter(int(w.Decisions.Draw(uint64(list.VoterCount))))
 		}
-	case 5: // several at once: learners take the place of voters, who become learners
-		for count := r.LearnerCount; removing && count > 0 && r.VoterCount > 0; count-- {
-			r.AddVoter(r.DropLearner(0))
+	case 5: // Replace several voters with learners, and demote or remove those voters.
+		for count := list.LearnerCount; removing && count > 0 && list.VoterCount > 0; count-- {
+			list.AddVoter(list.DropLearner(0))
 			if w.Decisions.Draw(2) == 1 {
-				r.AddLearner(r.DropVoter(0))
+				list.AddLearner(list.DropVoter(0))
 			} else {
-				r.DropVoter(0)
+				list.DropVoter(0)
 			}
 		}
-	case 6: // the leader removes itself
-		for i := range r.VoterCount {
-			if removing && r.Voters[i] == s.Member && r.VoterCount > fewest {
-				r.DropVoter(i)
+	case 6: // Remove the leader.
+		for i := range list.VoterCount {
+			if removing && list.Voters[i] == s.Member && list.VoterCount > fewest {
+				list.DropVoter(i)
 				break
 			}
 		}
-	case 7: // a learner leaves
-		if r.LearnerCount > 0 {
-			r.DropLearner(int(w.Decisions.Draw(uint64(r.LearnerCount))))
+	case 7: // Remove a learner.
+		if list.LearnerCount > 0 {
+			list.DropLearner(int(w.Decisions.Draw(uint64(list.LearnerCount))))
 		}
 	}
-	w.Change(s, &r)
+	w.Change(s, &list)
 }
 
-// Change asks for a configuration.
-func (w *Workload) Change(s *cluster.Server, r *membership.MemberList) {
-	configuration := r.Configuration()
+// Change asks a server to change the membership to the given list.
+func (w *Workload) Change(s *cluster.Server, list *membership.MemberList) {
+	configuration := list.Configuration()
 	_, refusal := s.Driver.Change(&configuration)
 	switch refusal.Code {
 	case raft.OK:
@@ -151,37 +151,39 @@ func (w *Workload) Change(s *cluster.Server, r *membership.MemberList) {
 	s.AfterDriverCall()
 }
 
-// replaceLostMember replaces a member that lost its disk by what its server is now, and
-// notes when that is done and committed.
+// replaceLostMember takes the next step in replacing a member that lost its disk: it removes the old incarnation, and
+// adds the server's new incarnation as a learner. It clears Unreplaced once a committed configuration no longer
+// contains the old incarnation.
 func (w *Workload) replaceLostMember(leader *cluster.Server) {
 	configuration, index := leader.Driver.Node().Configuration()
-	r := membership.List(configuration)
+	list := membership.List(configuration)
 	old := w.Wiped[len(w.Wiped)-1].Member
 	if configuration.Outgoing != 0 || index > leader.Driver.Node().Commit() {
 		return
 	}
-	for i := range r.VoterCount {
-		if r.Voters[i] == old {
-			r.DropVoter(i)
-			if r.VoterCount+r.LearnerCount+1 < raft.MaxMembers { // else there is no slot for both
-				r.AddLearner(w.Find(old.ID).Member)
+	for i := range list.VoterCount {
+		if list.Voters[i] == old {
+			list.DropVoter(i)
+			// The joint configuration needs a slot for both the old and the new incarnation.
+			if list.VoterCount+list.LearnerCount+1 < raft.MaxMembers {
+				list.AddLearner(w.Find(old.ID).Member)
 			}
-			w.Change(leader, &r)
+			w.Change(leader, &list)
 			return
 		}
 	}
-	for i := range r.LearnerCount {
-		if r.Learners[i] == old {
-			r.Learners[i] = w.Find(old.ID).Member
-			w.Change(leader, &r)
+	for i := range list.LearnerCount {
+		if list.Learners[i] == old {
+			list.Learners[i] = w.Find(old.ID).Member
+			w.Change(leader, &list)
 			return
 		}
 	}
 	w.Unreplaced = false
 }
 
-// repairMembership brings a calm cluster to a membership that can stay: without members
-// that lost their disks, and with at least three voters where there are learners.
+// repairMembership moves a healed cluster one step towards a stable membership. It replaces a member that lost its
+// disk, and then promotes learners until there are three voters.
 func (w *Workload) repairMembership(s *cluster.Server) {
 	if w.Unreplaced {
 		w.replaceLostMember(s)
@@ -191,10 +193,10 @@ func (w *Workload) repairMembership(s *cluster.Server) {
 	if configuration.Outgoing != 0 || index > s.Driver.Node().Commit() {
 		return
 	}
-	r := membership.List(configuration)
-	if r.VoterCount >= 3 || r.LearnerCount == 0 {
+	list := membership.List(configuration)
+	if list.VoterCount >= 3 || list.LearnerCount == 0 {
 		return
 	}
-	r.AddVoter(r.DropLearner(0))
-	w.Change(s, &r)
+	list.AddVoter(list.DropLearner(0))
+	w.Change(s, &list)
 }

@@ -16,40 +16,39 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Proposal is a command whose fate a client waits for.
+// A Proposal is a proposed command whose outcome a client waits for.
 type Proposal struct {
 	Index  raft.Index
 	Term   raft.Term
-	At     uint64 // when it was made
+	At     uint64 // when the command was proposed
 	client int
-	serial uint64 // of the client's operation
+	serial uint64 // the Client.Serial of the operation
 }
 
 // A Query is a read that a client waits for.
 type Query struct {
 	Point    raft.ReadPoint
-	Floor    raft.Index // what had been acknowledged to any client when it began
-	At       uint64     // and when that was
-	Register uint8      // the register
-	client   *Client    // nil: none in particular
-	serial   uint64     // of the client's operation
+	Floor    raft.Index // the highest index acknowledged to any client when the read began; 0 if the read may be stale
+	At       uint64     // when the read began
+	Register uint8      // the register that is read
+	client   *Client    // nil for a read that is checked, but belongs to no client
+	serial   uint64     // the Client.Serial of the operation
 }
 
-// requests are what clients wait for at one server.
+// requests are the proposals and reads that are pending at one server.
 type requests struct {
-	Proposals fifo.Queue[Proposal] // of its newest term as a leader, by rising index
-	StaleTerm []Proposal           // of earlier terms
+	Proposals fifo.Queue[Proposal] // the proposals of the latest term in which the server led, in index order
+	StaleTerm []Proposal           // the proposals of earlier terms
 	Queries   []Query
 }
 
-// queriesMax bounds the reads that wait at one server.
+// queriesMax is the largest number of reads that may be pending at one server.
 const queriesMax = 8
 
-// CommandBytesMax is the length of the longest command, without filler.
+// CommandBytesMax is the length of the longest command, with its length byte but without padding.
 const CommandBytesMax = 1 + session.HeaderBytes + register.CommandBytes
 
-// Propose proposes the commands of some clients together, each with as much filler
-// behind it as makes it as long as the others.
+// Propose proposes the commands of several clients as one batch. It pads all commands to the same random size.
 func (w *Workload) Propose(s *cluster.Server) {
 	o := &w.Options
 	size := max(w.Decisions.Between(8, uint64(o.CommandMax)), CommandBytesMax)
@@ -88,15 +87,15 @@ func (w *Workload) Propose(s *cluster.Server) {
 	}
 }
 
-// A request is a command on its way to some server, once more.
+// A request is a delayed duplicate of a command.
 type request struct {
 	client int
 	serial uint64
 	data   []byte
 }
 
-// delayRequest has a command arrive once more, some time later: it was held up
-// on its way, and its client may be further by then.
+// delayRequest schedules the arrival of a duplicate of a command, as if the network had delayed a retry. By the time
+// the duplicate arrives, its client may have moved on to other commands.
 func (w *Workload) delayRequest(c *Client, command []byte) {
 	w.Late = slices.Grow(w.Late, 1)[:len(w.Late)+1]
 	r := &w.Late[len(w.Late)-1]
@@ -123,10 +122,10 @@ func (r *request) Arrive(w *Workload) {
 	s.AfterDriverCall()
 }
 
-// submit proposes what the proposers have written.
+// submit proposes the commands in Batch, one for each client in proposers.
 func (w *Workload) submit(s *cluster.Server) {
 	for _, c := range w.proposers {
-		c.Attempts++ // even if the server crashes in the middle of it
+		c.Attempts++ // The attempt counts even if the server crashes during Propose.
 	}
 	first, term, refusal := s.Driver.Propose(w.Batch[:len(w.proposers)])
 	for i, c := range w.proposers {
@@ -154,7 +153,7 @@ func (w *Workload) submit(s *cluster.Server) {
 	s.AfterDriverCall()
 }
 
-// expectFate keeps a proposal until its fate is known.
+// expectFate adds a proposal to a server's pending requests, where it stays until its outcome is known.
 func (w *Workload) expectFate(s *cluster.Server, p *Proposal) {
 	r := &w.Requests[s.Slot]
 	if waiting := r.Proposals.Waiting(); len(waiting) > 0 && waiting[0].Term != p.Term {
@@ -164,15 +163,15 @@ func (w *Workload) expectFate(s *cluster.Server, p *Proposal) {
 	r.Proposals.Push(*p)
 }
 
-// Read begins a read, by a client or, if that is nil, by none in particular.
+// Read begins a read at a server. If c is nil, the read is still checked, but belongs to no client.
 func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 	if len(w.Requests[s.Slot].Queries) == queriesMax {
 		return
 	}
-	where := w.chooseRegister()
+	target := w.chooseRegister()
 	if c != nil && w.Custom == nil {
 		var found bool
-		where, found = w.History.choose(where)
+		target, found = w.History.choose(target)
 		if !found {
 			return
 		}
@@ -188,10 +187,10 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 	point, refusal := s.Driver.Read(mode)
 	switch refusal.Code {
 	case raft.OK:
-		q := Query{Point: point, Floor: floor, At: w.Now, Register: where, client: c}
+		q := Query{Point: point, Floor: floor, At: w.Now, Register: target, client: c}
 		if c != nil {
 			if w.Custom == nil {
-				w.beginRead(c, where)
+				w.beginRead(c, target)
 			}
 			q.serial = c.Serial
 		}
@@ -210,18 +209,19 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 	s.AfterDriverCall()
 }
 
-func (w *Workload) beginRead(c *Client, where uint8) {
+func (w *Workload) beginRead(c *Client, target uint8) {
 	c.Serial++
-	c.Doing = reading
-	c.where = where
+	c.Doing = Reading
+	c.register = target
 	c.Since = w.Now
 	c.retryAt = w.Now + w.requestTimeout()
 	c.Input = linearizability.RegisterInput{Kind: linearizability.Read}
 	w.Invoke(c)
 }
 
-// ReadAtDeposedLeader sends reads right after an election to the deposed leader, by lease or by read
-// index, and to its followers.
+// ReadAtDeposedLeader sends reads to the servers that have not yet learned of the latest election, because these
+// servers are the most likely to return stale data. A deposed leader gets a lease read or a ReadIndex read, and its
+// followers get ReadIndex reads.
 func (w *Workload) ReadAtDeposedLeader() {
 	for i := range w.Count {
 		s := w.Servers[i]
@@ -240,15 +240,15 @@ func (w *Workload) ReadAtDeposedLeader() {
 	}
 }
 
-// ReadAtSuspectedLeader asks a leader for a read by lease right after a false hint about it. The rest of its lease is
-// too short for clients to hit it often.
+// ReadAtSuspectedLeader sends a lease read to a leader right after a false hint that the leader is gone. The rest of
+// the lease is so short that ordinary reads would seldom fall within it.
 func (w *Workload) ReadAtSuspectedLeader(s *cluster.Server) {
 	if !w.Healed && s.Responsive() && s.LastState.Role == raft.Leader {
 		w.Read(s, raft.Lease, w.NextReader())
 	}
 }
 
-// Answer tells clients what has become of their proposals and reads.
+// Answer responds to the proposals and reads at a server whose outcomes have become known.
 func (w *Workload) Answer(s *cluster.Server) {
 	r := &w.Requests[s.Slot]
 	for len(r.Proposals.Waiting()) > 0 && w.resolve(s, &r.Proposals.Waiting()[0]) {
@@ -266,7 +266,7 @@ func (w *Workload) Answer(s *cluster.Server) {
 			w.ServeRead(s, q)
 		case raft.ReadLost:
 			w.Coverage[coverage.LostReads]++
-			if q.waits() && w.Custom == nil { // a custom client asks again
+			if q.waits() && w.Custom == nil { // A custom workload's client retries the read instead.
 				w.History.close(q.Register)
 				q.client.Doing = Idle
 			}
@@ -275,11 +275,11 @@ func (w *Workload) Answer(s *cluster.Server) {
 	r.Queries = kept
 }
 
-// resolve tells a client what has become of its proposal. It returns false if that
-// is unknown yet.
+// resolve checks the outcome of a proposal, and delivers the response if the proposal was committed. It returns false
+// if the outcome is not yet known, or if the entry is not yet applied.
 func (w *Workload) resolve(s *cluster.Server, p *Proposal) bool {
 	fate := s.Driver.Node().Fate(p.Index, p.Term)
-	if fate == raft.Pending || fate == raft.Committed && s.Machine.Index < p.Index {
+	if fate == raft.Pending || (fate == raft.Committed && s.Machine.Index < p.Index) {
 		return false
 	}
 	w.invariants.CheckFate(s, p.Index, p.Term, fate)
@@ -288,7 +288,8 @@ func (w *Workload) resolve(s *cluster.Server, p *Proposal) bool {
 		if a := &s.Machine.Recent[p.Index%machine.RecentMax]; heard && a.Index == p.Index {
 			w.invariants.RecordAck(s, p.Index, a.State)
 		}
-		if w.askDeposed && heard && p.Term == w.invariants.Elected { // what a deposed leader lacks
+		// A deposed leader lacks the command that was just acknowledged, so any read that it served now would be stale.
+		if w.askDeposed && heard && p.Term == w.invariants.Elected {
 			w.askDeposed = false
 			w.Queue.Push(events.Event{At: w.Now, Kind: events.ReadAtDeposedLeader})
 			w.Queue.Push(events.Event{At: w.faults.Soon(), Kind: events.ReadAtDeposedLeader})
@@ -298,7 +299,7 @@ func (w *Workload) resolve(s *cluster.Server, p *Proposal) bool {
 	return true
 }
 
-// response is what the command of an entry was answered, if that is not too long ago.
+// response returns the response to the command at an index, or nil if the server does not have that response.
 func (w *Workload) response(s *cluster.Server, index raft.Index) []byte {
 	if w.Custom == nil {
 		return s.Machine.Answer(index)
@@ -311,7 +312,7 @@ func (w *Workload) response(s *cluster.Server, index raft.Index) []byte {
 
 // waits reports whether the client of a read still waits for it.
 func (q *Query) waits() bool {
-	return q.client != nil && q.client.Doing == reading && q.client.Serial == q.serial
+	return q.client != nil && q.client.Doing == Reading && q.client.Serial == q.serial
 }
 
 // ServeRead answers a read.
@@ -343,7 +344,7 @@ func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 	}
 }
 
-// DropRequests forgets what clients wait for at a server that went down.
+// DropRequests forgets the pending requests of a server that went down.
 func (w *Workload) DropRequests(s *cluster.Server) {
 	r := &w.Requests[s.Slot]
 	r.Proposals.Reset()
@@ -351,7 +352,7 @@ func (w *Workload) DropRequests(s *cluster.Server) {
 	r.Queries = r.Queries[:0]
 }
 
-// ReadAtNewLeader has a client read at a server that has just been elected.
+// ReadAtNewLeader sends a read to a server that has just been elected.
 func (w *Workload) ReadAtNewLeader(s *cluster.Server) {
 	w.Coverage[coverage.ReadsAtNewLeader]++
 	w.Read(s, raft.Linearizable, w.NextReader())

@@ -27,13 +27,13 @@ func (c *Client) describeRequest() string {
 	var what string
 	switch in := c.Input; in.Kind {
 	case linearizability.Read:
-		what = fmt.Sprintf("read register %d", c.where)
+		what = fmt.Sprintf("read register %d", c.register)
 	case linearizability.Write:
-		what = fmt.Sprintf("write %d to register %d", in.Value, c.where)
+		what = fmt.Sprintf("write %d to register %d", in.Value, c.register)
 	case linearizability.Add:
-		what = fmt.Sprintf("add %d to register %d", in.Value, c.where)
+		what = fmt.Sprintf("add %d to register %d", in.Value, c.register)
 	case linearizability.CompareAndSwap:
-		what = fmt.Sprintf("compare-and-swap register %d from %d to %d", c.where, in.Expected, in.Value)
+		what = fmt.Sprintf("compare-and-swap register %d from %d to %d", c.register, in.Expected, in.Value)
 	}
 	return "sends a request to " + what
 }
@@ -46,5 +46,5 @@ func (c *Client) describeResponse(out linearizability.RegisterOutput) string {
 	case c.Input.Kind == linearizability.Read:
 		what = "a response to its read"
 	}
-	return fmt.Sprintf("gets %s, which says that register %d holds %d", what, c.where, out.Value)
+	return fmt.Sprintf("gets %s, which says that register %d holds %d", what, c.register, out.Value)
 }

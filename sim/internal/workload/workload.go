@@ -1,5 +1,5 @@
-// Package workload has the clients of a simulated cluster, which check their responses, and its
-// operators, which change members, transfer leadership and take snapshots.
+// Package workload simulates the users of a cluster. Clients send commands and reads, and check the responses. An
+// operator changes the membership, transfers leadership and requests snapshots.
 package workload
 
 import (
@@ -12,40 +12,40 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
-// A Workload is the clients and operators of a cluster.
+// A Workload holds the state of a cluster's clients and of its operator.
 type Workload struct {
 	*cluster.Cluster
 	faults     *faults.Faults
 	invariants *invariants.Checker
 
-	Requests   [options.ServersMax]requests // by the slot of the server that they wait at
+	Requests   [options.ServersMax]requests // the pending requests of each server, by the server's slot
 	Clients    []Client
-	Quiet      bool   // clients don't propose
-	Turn       int    // of the clients to propose
-	readTurn   int    // and to read
-	askDeposed bool   // read at deposed leaders once the newest leader has answered a client
-	counter    uint64 // of values written
-	commands   []byte
-	proposers  []*Client
-	Late       []request // that arrive once more
+	Quiet      bool      // stops the clients from proposing
+	Turn       int       // the index of the client that last had its turn to propose
+	readTurn   int       // the index of the client that last had its turn to read
+	askDeposed bool      // schedules reads at deposed leaders once the newest leader has answered a client
+	counter    uint64    // the source of unique values to write
+	commands   []byte    // the buffer for the commands that are being proposed
+	proposers  []*Client // the clients whose commands are being proposed
+	Late       []request // the delayed duplicates of commands
 	Batch      [raft.MaxBatch]raft.Entry
 
 	History   history
-	witness   linearizability.Witness
-	Searches  uint64 // through histories
-	Undecided uint64 // of which so many were given up
+	witness   linearizability.Witness // checks each response at once against the order of the log
+	Searches  uint64                  // the number of searches for a linearization of a history
+	Undecided uint64                  // the number of histories whose search was given up as too long
 
-	Custom     Custom // that the clients belong to, or nil
-	customLost int    // commands of them that are lost and not over
-	// customAnswers is how many of their operations were answered since the last was lost.
+	Custom     Custom // the custom workload that replaces the registers, or nil
+	customLost int    // the number of the custom workload's abandoned commands that may still take effect
+	// customAnswers is how many of the custom workload's operations were answered since a command was last abandoned.
 	customAnswers int
 }
 
 // Reset prepares the clients for a run with the cluster's options.
-func (w *Workload) Reset(c *cluster.Cluster, f *faults.Faults, l *invariants.Checker) {
+func (w *Workload) Reset(c *cluster.Cluster, f *faults.Faults, checker *invariants.Checker) {
 	w.Cluster = c
 	w.faults = f
-	w.invariants = l
+	w.invariants = checker
 	w.Quiet = false
 	w.askDeposed = false
 	w.counter = 0
