@@ -142,7 +142,7 @@ func TestATapeOfAnotherCoreIsRunAndSaysSoWhereItComesOutOtherwise(t *testing.T) 
 		t.Errorf("exit code %d, %q, %q", code, out, err)
 	}
 	changeHash(t, name)
-	if code, out, _ := command(t, "replay "+name); code != cli.ExitFailed || !strings.Contains(out, "4fea409e36fa47b4: a leader that had compacted") {
+	if code, out, _ := command(t, "replay "+name); code != cli.ExitFailed || !strings.Contains(out, "\n  4fea409e36fa47b4: a leader ") {
 		t.Errorf("exit code %d, %q", code, out)
 	}
 }
