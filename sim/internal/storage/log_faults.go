@@ -161,10 +161,10 @@ func (s *LogStore) countFailure(o *wal.Operation, err error) {
 		run.Coverage[coverage.OperationsWithoutSpace]++
 	case o.Kind == wal.Sync || o.Kind == wal.SyncDirectory:
 		run.Coverage[coverage.FailedSyncs]++
-		run.Tracef(s.owner, "gets an error from a sync")
+		run.Tracef(s.owner, "has a disk that fails a sync")
 	default:
 		run.Coverage[coverage.FailedWrites]++
-		run.Tracef(s.owner, "gets an error from a write or another file operation")
+		run.Tracef(s.owner, "has a disk that fails a write or another file operation")
 	}
 }
 
