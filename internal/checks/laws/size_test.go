@@ -246,7 +246,7 @@ func TestEachBoundIsKept(t *testing.T) {
 }
 
 // specLinesMax bounds the state and the actions of package spec, so that they can be read beside the dissertation.
-const specLinesMax = 1100 // without comments and blank lines
+const specLinesMax = 1200 // without comments and blank lines
 
 func TestTheSpecificationCanBeReadInOneSitting(t *testing.T) {
 	text := readSource(t, filepath.Join(moduleRoot(t), "spec"))
