@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A directory is a sorted list of file names.
+// A directory lists file names in sorted order, each with the file that has the name.
 type directory []directoryEntry
 
 type directoryEntry struct {

@@ -1,5 +1,5 @@
 // Package disk simulates a disk for testing a [wal.Log]. It models a directory, and files that consist of sectors
-// behind a page cache. A simulated crash can leave them in any state that a real disk could be left in.
+// behind a page cache. A simulated crash can lose, tear or garble the data that was not synced.
 //
 //	d := disk.New(disk.Options{Fates: disk.AnyFate}, choices)
 //	log, report, err := wal.Open(options, d, d)
@@ -9,12 +9,12 @@
 //	}
 //	d.Crash()
 //
-// Only a sync guarantees durability. A crash keeps or loses each unsynced sector and each unsynced directory change
-// independently. The disk is passive and deterministic: it takes every decision from [Choices], and a choice of zero
-// never causes a fault.
+// Only a sync guarantees durability. A crash decides independently what becomes of each unsynced sector, file size and
+// directory change. A file that loses its new size loses all its unsynced writes too. The disk is passive and
+// deterministic: it takes every decision from [Choices], and a choice of zero never causes a fault.
 //
-// Corruption, bad sectors and misdirected writes are kept in an overlay that affects only reads, so a test oracle
-// can still compare against the bytes that were really written.
+// Flipped bits, unreadable sectors and misdirected writes change only what reads return. The disk keeps the bytes that
+// were really written, so [Disk.ClearCorruption] can restore them.
 //
 // Not for new code: programs that already use this package keep working in every later release.
 package disk
@@ -65,8 +65,8 @@ type Options struct {
 // a log. A submitted operation waits until you pass its number to [Disk.Perform]. A Disk is not safe for concurrent
 // use.
 //
-// As on Linux, a failed sync makes only some sectors durable, but marks all as clean. Until [Disk.Settle] or a crash,
-// the page cache then holds data that is not on the disk.
+// As on Linux, a failed sync marks all written sectors as clean, although some may not have become durable. Until
+// [Disk.Settle] or a power failure, the page cache may then hold data that is not on the disk.
 type Disk struct {
 	options         Options
 	choices         Choices
@@ -82,7 +82,8 @@ type Disk struct {
 	losses          Losses
 }
 
-// Losses counts the unsynced sectors that were lost, torn or filled with garbage.
+// Losses counts the unsynced sectors that were lost, torn or filled with garbage. Sectors that were lost together with
+// a file's new size are not counted.
 type Losses struct{ Lost, Torn, Garbage uint64 }
 
 // A change is an atomic change of the directory: it creates, removes or renames a file.
@@ -167,8 +168,9 @@ func (d *Disk) Perform(number uint64) (uint64, error) {
 	return number, d.execute(&o)
 }
 
-// Fail makes the next operation of a kind fail, and Fail(0) cancels the failure. [wal.Sync] includes syncs of the
-// directory. A failed sync or write takes partial effect.
+// Fail makes the next operation of a kind fail, and Fail(0) cancels the failure. To make a sync of the directory fail,
+// pass [wal.Sync], which applies to the next sync of either a file or the directory. A failed sync or write may take
+// partial effect.
 func (d *Disk) Fail(kind wal.OperationKind) { d.failing = kind }
 
 // Limit sets the disk's capacity in bytes, where 0 means no limit. Existing files are kept even if they exceed the
@@ -178,7 +180,7 @@ func (d *Disk) Limit(bytes uint64) { d.options.CapacityBytes = bytes }
 // Used returns the total size of all files, in bytes.
 func (d *Disk) Used() uint64 { return d.used }
 
-// Losses returns how many sectors have been lost, torn or filled with garbage since the disk was created or reset.
+// Losses returns the counts of lost, torn and garbled sectors since the disk was created or reset.
 func (d *Disk) Losses() Losses { return d.losses }
 
 var errFailed = errors.New("disk: input/output error")
@@ -244,7 +246,8 @@ func (d *Disk) newInode() *inode {
 	return f
 }
 
-// recycle keeps a file's buffers for reuse, unless either directory or a pending change still refers to the file.
+// recycle keeps a file's buffers for reuse, unless d.names, d.durable or a pending directory change still refers to the
+// file.
 func (d *Disk) recycle(node *inode) {
 	if node == nil || d.names.references(node) || d.durable.references(node) {
 		return
@@ -329,23 +332,24 @@ func (d *Disk) syncFails() bool {
 	return fails
 }
 
-// chance returns true with a probability of ppm in a million. If ppm is zero it draws nothing, so a disabled fault does
-// not shift later decisions.
+// chance returns true with a probability of ppm in a million. If ppm is zero it takes no decision from Choices, so that
+// a disabled fault does not change which decisions later faults get.
 func (d *Disk) chance(ppm uint32) bool {
 	const million = 1_000_000
 	return ppm != 0 && d.choices.Draw(million) >= million-uint64(min(ppm, million))
 }
 
-// Crash simulates a power failure. Some waiting operations complete, and some unsynced data is
-// durable.
+// Crash simulates a power failure. Random waiting operations complete first, and the others are dropped. Each unsynced
+// directory change and file size is then kept or lost, each unsynced sector survives or suffers one of Options.Fates,
+// and the page cache is lost.
 func (d *Disk) Crash() {
 	d.CrashProcess()
 	d.loseChanges()
 	d.dropCache(d.syncPartly)
 }
 
-// CrashMidWrite simulates a power failure in the middle of a write. No waiting operation completes, all directory
-// changes become durable, and so does the first half of each sector's unsynced changes.
+// CrashMidWrite simulates a power failure in the middle of a write. No waiting operation completes, and all directory
+// changes become durable. In each unsynced sector, only the first half of the changed range becomes durable.
 func (d *Disk) CrashMidWrite() {
 	d.failing = 0
 	d.queue = d.queue[:0]
@@ -355,8 +359,8 @@ func (d *Disk) CrashMidWrite() {
 	d.dropCache(d.persistHalfSectors)
 }
 
-// CrashProcess simulates a crash of the process only. Some waiting operations complete, and the page
-// cache survives.
+// CrashProcess simulates a crash of the process only, so the page cache survives. Random waiting operations complete
+// first, and the others are dropped.
 func (d *Disk) CrashProcess() {
 	d.failing = 0
 	for i := range d.queue {
@@ -386,8 +390,8 @@ func (d *Disk) Settle() error {
 	return nil
 }
 
-// dropCache calls flush on each file, and then resets the cache and the directory to their
-// durable state.
+// dropCache calls flush on each file, to decide which unsynced data becomes durable. It then resets the page cache and
+// the directory to their durable state.
 func (d *Disk) dropCache(flush func(*inode)) {
 	for i := range d.names {
 		flush(d.names[i].inode)
@@ -432,7 +436,8 @@ func (d *Disk) Size(file wal.File) (uint64, error) {
 	return uint64(len(f.cache)), nil
 }
 
-// ReadAt implements [wal.Files]. It reads the cache, overlaid with any corruption.
+// ReadAt implements [wal.Files]. It reads from the page cache, except that a corrupt sector gives its corrupt bytes or
+// an error.
 func (d *Disk) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
 	f := d.names.find(file)
 	if f == nil {

@@ -20,8 +20,8 @@ type inode struct {
 	diverged bool // a clean sector in the cache may differ from the durable contents, as after a failed sync
 }
 
-// A corruption is the bytes that a read returns instead of a sector's true bytes, or nil for a
-// read error. Writing the sector removes it.
+// A corruption holds the bytes that a read returns instead of a sector's true bytes, or is nil if reads of the sector
+// fail. Writing the sector removes the corruption.
 type corruption []byte
 
 func (node *inode) clone() *inode {
@@ -58,7 +58,8 @@ func (node *inode) grow(size, sector int) {
 	}
 }
 
-// overlay applies corruptions to bytes that were read from an offset.
+// overlay replaces the bytes that were read from an offset by the corrupt bytes of any corrupt sectors among them. It
+// returns an error if one of the sectors cannot be read.
 func (node *inode) overlay(into []byte, offset, sector int) error {
 	if len(node.corrupt) == 0 || len(into) == 0 {
 		return nil
@@ -80,8 +81,9 @@ func (node *inode) overlay(into []byte, offset, sector int) error {
 	return nil
 }
 
-// write writes to the cache and clears the corruption of the written sectors. A misdirected
-// sector corrupts both its intended and its actual place.
+// write writes to the page cache and clears the corruption of the written sectors. With the probability
+// Options.MisdirectedWrites, one of the sectors keeps reading as its old contents, and its new contents appear in a
+// random place instead.
 func (d *Disk) write(node *inode, offset uint64, bytes []byte) {
 	if len(bytes) == 0 {
 		return
@@ -107,8 +109,8 @@ func (d *Disk) write(node *inode, offset uint64, bytes []byte) {
 	}
 }
 
-// readSector returns the bytes that a read of sector s would see, or nil if the read would fail. For a corrupt sector
-// it returns the corruption itself, and otherwise a copy.
+// readSector returns the bytes that a read of sector s would see, or nil if the read would fail. The result is a copy,
+// except for a corrupt sector, whose stored corruption the caller can change through the result.
 func (node *inode) readSector(s, sector int) []byte {
 	if bytes, is := node.corrupt[s]; is {
 		return bytes
@@ -197,7 +199,8 @@ func (d *Disk) drawFate(node *inode, s int) {
 	}
 }
 
-// FlipBits flips the bits of mask in a byte of a file, until its sector is written again.
+// FlipBits makes reads return a byte of a file with the bits of mask inverted, until the byte's sector is written
+// again. It panics if the file has no byte at the offset.
 func (d *Disk) FlipBits(file wal.File, offset uint64, mask byte) {
 	f, s := d.sectorOf(file, offset)
 	if bytes := f.readSector(s, d.options.SectorBytes); bytes != nil {
@@ -212,8 +215,9 @@ func (d *Disk) FailReads(file wal.File, offset uint64) {
 	f.corruptSector(s, nil)
 }
 
-// ReadZerosOnce makes the next read of the sector at an offset return zeros, as if it had never been
-// written. It leaves a corrupt sector unchanged.
+// ReadZerosOnce makes the sector at an offset read as zeros, as if it had never been written, until one read has
+// included the sector's first byte. Only one sector at a time can have this fault, so the call cancels an earlier call.
+// ReadZerosOnce does nothing if the sector is already corrupt.
 func (d *Disk) ReadZerosOnce(file wal.File, offset uint64) {
 	f, s := d.sectorOf(file, offset)
 	if _, is := f.corrupt[s]; is {
@@ -233,7 +237,7 @@ func (d *Disk) clearTransient() {
 	d.transientFile = nil
 }
 
-// ClearCorruption removes the corruption of a file's sectors from an offset on.
+// ClearCorruption removes the corruption of the file's sectors that begin at or after an offset.
 func (d *Disk) ClearCorruption(file wal.File, offset uint64) {
 	if f := d.names.find(file); f != nil {
 		for s := range f.corrupt {
@@ -258,8 +262,8 @@ func (d *Disk) IsCorrupt(file wal.File, offset, bytes uint64) bool {
 	return false
 }
 
-// Misdirect performs a waiting write, but misdirects the sector at the given offset. That sector keeps its old data,
-// and the new data appears in the sector at to, or is lost if to is nil.
+// Misdirect performs a waiting write as [Disk.Perform] does, but misdirects the sector at the given offset. That sector
+// keeps reading as its old data. The new data appears in the sector at the location to, or nowhere if to is nil.
 func (d *Disk) Misdirect(number, offset uint64, to *Location) (uint64, error) {
 	i := slices.IndexFunc(d.queue, func(o wal.Operation) bool { return o.Number == number })
 	f, s := d.sectorOf(d.queue[i].File, offset)

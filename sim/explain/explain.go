@@ -1,5 +1,5 @@
-// Package explain generates reports about simulator runs. A report shows the shortest form of a failure, what was
-// necessary to cause it, and the most similar run that violates no invariant.
+// Package explain generates reports about simulator runs. The report of a failure shows the run shrunk to few steps,
+// which of these steps were necessary for the failure, and a similar run that violates no invariant.
 //
 // Not for new code: programs that already use this package keep working in every later release.
 package explain
@@ -24,7 +24,7 @@ type Report struct {
 	Tool   string        // the version of the binary that generates the report
 	Replay string        // the command that regenerates the report; by default "driftless explain --seed N"
 	Shrink time.Duration // the time limit for shrinking a failure
-	Riddle bool          // omit the references to the dissertation, so that the report can serve as an exercise
+	Riddle bool          // omit section numbers such as "(§3.5)", which would give away the solution of an exercise
 
 	// Advance, if not nil, is called with the number of seeds run so far.
 	Advance func(seeds uint64)
@@ -34,11 +34,11 @@ type Report struct {
 	Rule    string   // the name of the violated invariant, or empty
 	What    string   // a description of the violation
 	Steps   int      // the number of steps in the shrunk failure, or 0
-	Missing []string // the parts that are missing from the report, each with the reason
+	Missing []string // says which parts could not be added to the report, or why
 }
 
-// Seeds runs the seeds from first to last, and explains the first seed that fails. If no seed fails, it explains seed
-// first.
+// Seeds runs the seeds from first to last, stops at the lowest seed that fails, and explains that seed. If no seed
+// fails, the report shows the run of the lowest seed.
 func (r *Report) Seeds(c context.Context, first, last uint64) {
 	run := sim.Result{Seed: first, Options: sim.OptionsFromSeed(first, 0)}
 	expand := func(seed uint64) sim.Options { return sim.OptionsFromSeed(seed, 0) }
@@ -62,7 +62,7 @@ func (r *Report) Seeds(c context.Context, first, last uint64) {
 	r.record("", h, func(tell func(*trace.Event)) sim.Result { return sim.Trace(run.Seed, run.Options, tell) })
 }
 
-// Tape explains a recorded run. It returns an error if the tape is invalid.
+// Tape explains the run that a tape has recorded. It returns an error if the tape cannot be replayed.
 func (r *Report) Tape(c context.Context, t *trace.Tape) error {
 	r.Seed = t.Seed
 	if len(t.Actions) > 0 {
@@ -89,7 +89,7 @@ func (r *Report) command() string {
 // sections matches the references to the dissertation, such as " (§3.5)", in the explanation of an invariant.
 var sections = regexp.MustCompile(` \(§[^)]*\)`)
 
-// record adds a run's events and verdict to the report.
+// record calls run, and adds the run's trace events and the results of its invariant checks to the report.
 func (r *Report) record(role string, h trace.Heading, run func(tell func(*trace.Event)) sim.Result) *viewer.Recording {
 	recording := r.Record(role, h)
 	tell := recording.Add
@@ -132,8 +132,8 @@ func (r *Report) replay(role, title string, t *trace.Tape) (*viewer.Recording, e
 	return recording, failure
 }
 
-// explainFailure shrinks a failed run and explains the result. It returns false if shrinking
-// fails.
+// explainFailure shrinks a failed run, and adds both the shrunk run and the full run to the report. If the run cannot
+// be shrunk, explainFailure only notes the reason in r.Missing, and returns false.
 func (r *Report) explainFailure(c context.Context, failed *sim.Result) bool {
 	shrunk, err := sim.Shrink(c, failed, r.Shrink)
 	if err != nil {
@@ -164,8 +164,8 @@ func shrunkTitle(count int) string {
 
 func (r *Report) addMissing(what string) { r.Missing = append(r.Missing, what) }
 
-// explainShrunk adds a shrunk failure to the report, with a regression test and its counterfactuals, which show what
-// happens when one step is left out or changed.
+// explainShrunk adds a shrunk failure to the report, with the source of a regression test and with the failure's
+// counterfactuals. A counterfactual is a rerun in which one step is left out, or one lost message is delivered.
 func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	r.Steps = s.Steps
 	recording, err := r.replay("", shrunkTitle(s.Steps), s.Tape())

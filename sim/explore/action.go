@@ -12,23 +12,23 @@ const (
 	deliverNext                      // the first packet of a link arrives
 	deliverDelayed                   // a delayed packet arrives
 	dropNext                         // the first packet of a link is lost
-	duplicateNext                    // a copy of the first packet joins the delayed packets
-	delayNext                        // the first packet joins the delayed packets, so that later packets can overtake it
+	duplicateNext                    // a copy of a link's first packet joins the delayed packets, which may arrive at any time
+	delayNext                        // a link's first packet joins the delayed packets, so that later packets can overtake it
 )
 
 // An action leads from one state of the cluster to the next.
 type action struct {
 	kind     actionKind
 	call     call   // what happens to the server that steps
-	slowDisk bool   // the server's disk is slow from this step on
-	lossy    bool   // for a restart: packets in flight to the server are lost
+	slowDisk bool   // the step's writes stay pending, instead of becoming durable at once
+	lossy    bool   // for a restart: the packets on the links to the server are lost
 	server   uint8  // the server that steps, counted from 0
-	link     uint8  // the link's position in the state
+	link     uint8  // the position in the state of the link or the delayed packets, or 0 for a localStep
 	input    uint32 // the ID of the packet, or the argument of the call
 }
 
-// pendingMax is the most writes that a server may have pending and still receive inputs. The bound keeps the versions
-// of a disk below versionsMax.
+// pendingMax limits a server's pending writes. A server that has more can only complete a write or crash. The limit
+// keeps a disk from needing more than versionsMax versions of its contents.
 const pendingMax = 6
 
 // actions appends all actions that are enabled in a state.
@@ -69,7 +69,8 @@ func (space *stateSpace) hasBudget(used budgetUse, r resource) bool {
 	return used.of(r) < space.budgets[r]
 }
 
-// add appends an action. If the budget allows, it also appends a variant in which the server's disk becomes slow.
+// add appends an action. If the budget allows and the server has no pending write, add also appends a variant in which
+// the server's disk becomes slow.
 func (space *stateSpace) add(s state, a action, used budgetUse, into []action) []action {
 	into = append(into, a)
 	if space.hasBudget(used, slow) && space.summary(s, int(a.server)).pending == 0 {
@@ -96,7 +97,7 @@ func (space *stateSpace) arrivals(s state, a action, used budgetUse, into []acti
 	return into
 }
 
-// timers appends an action for each of a server's timers that may fire.
+// timers appends the actions in which a server's election timer or heartbeat timer fires, as far as the budgets allow.
 func (space *stateSpace) timers(s state, server int, used budgetUse, into []action) []action {
 	m := space.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
@@ -147,7 +148,8 @@ func (space *stateSpace) operations(s state, server int, used budgetUse, into []
 	return into
 }
 
-// diskActions appends the completion of a pending write, and crashes.
+// diskActions appends the action that completes a server's oldest pending write, and the actions that crash and restart
+// the server.
 func (space *stateSpace) diskActions(s state, server int, used budgetUse, into []action) []action {
 	pending := uint32(space.summary(s, server).pending)
 	if pending > 0 {
@@ -168,7 +170,7 @@ func (space *stateSpace) diskActions(s state, server int, used budgetUse, into [
 	return into
 }
 
-// hasInbound reports whether a packet is in flight to a server.
+// hasInbound reports whether any link to a server holds a packet. Delayed packets do not count.
 func (space *stateSpace) hasInbound(s state, server int) bool {
 	for from := range space.nodes {
 		if from != server && s[space.link(from, server)] != 0 {
@@ -178,8 +180,9 @@ func (space *stateSpace) hasInbound(s state, server int) bool {
 	return false
 }
 
-// apply writes the successor of state s to into. The failure describes the violated invariant, if any. The result
-// happened is false if the action is redundant, because another action has the same effect.
+// apply takes an action in state s, and writes the next state to into. The result failure describes the violated
+// invariant, or is empty. The result happened is false if the action makes a disk slow in a step that writes nothing.
+// The caller skips such an action, because the variant without a slow disk covers the same step.
 func (space *stateSpace) apply(s state, a *action, into state) (failure string, happened bool) {
 	copy(into, s)
 	used := budgetUse(s.wide(space.spent))
@@ -213,8 +216,8 @@ func (space *stateSpace) apply(s state, a *action, into state) (failure string, 
 	return space.makeStep(s, a, into)
 }
 
-// chargeBudget deducts a local step from its budget. For a lossy restart it also empties the
-// server's inbound links.
+// chargeBudget returns used, with the counter for the action's call increased by one if that call has a budget. For a
+// restart that loses packets, it also empties the links to the server in the state into.
 func (space *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetUse {
 	switch a.call {
 	case electionDue:
@@ -241,8 +244,9 @@ func (space *stateSpace) chargeBudget(a *action, used budgetUse, into state) bud
 	return used
 }
 
-// makeStep steps the action's server, puts the messages that it sends on the links, and checks the invariants. Its
-// results are those of apply.
+// makeStep gives the action's input to its server, puts the messages that the server sends on the links, and checks the
+// invariants. It returns a description of the violation or "", and false if the action makes a disk slow in a step that
+// writes nothing.
 func (space *stateSpace) makeStep(s state, a *action, into state) (string, bool) {
 	server := int(a.server)
 	o := space.step(s[server], inputOf(a.call, a.input, a.slowDisk))

@@ -61,7 +61,7 @@ func (space *stateSpace) checkCommit(server int, o *outcome, s state) string {
 	tip := space.commitment(s[space.commits]).prefix
 	index := space.prefixes.lastIndex(applied)
 	if index <= space.prefixes.lastIndex(tip) {
-		return "" // nothing new is committed, and checkLogs compares the applied entries
+		return "" // these indexes were committed before, and checkLogs verifies that the entries are the same
 	}
 	if !space.prefixes.holds(applied, tip) {
 		return fmt.Sprintf("commit-safety: server %d, leader of term %d, commits up to %d on another log than the one committed up to %d",

@@ -39,7 +39,7 @@ func (c *counterexample) follow(wanted func(into state, failure string) bool) {
 	panic("explore: cannot reconstruct the path to a visited state")
 }
 
-// take adds an action to the path.
+// take appends the description of an action to the path, and moves on to the state that the action has produced.
 func (c *counterexample) take(a *action, into state, failure string) {
 	c.failure = failure
 	line := c.describeAction(a)

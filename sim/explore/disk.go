@@ -4,7 +4,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// versionsMax is the maximum number of pending writes, plus one.
+// versionsMax is how many versions of its contents a disk can hold: the durable version, and one for each pending
+// write.
 const versionsMax = 16
 
 // A storedEntry is a log entry in compact form.
@@ -26,7 +27,7 @@ func membershipOf(c *raft.Configuration) membership {
 // memberOf returns the member that occupies a slot.
 func memberOf(slot int) raft.Member { return raft.Member{ID: raft.ID(slot + 1), Incarnation: 1} }
 
-// expand fills in the full configuration.
+// expand converts the compact form to a [raft.Configuration].
 func (m membership) expand(into *raft.Configuration) {
 	*into = raft.Configuration{Voters: m.voters, Outgoing: m.outgoing, Learners: m.learners}
 	for slot := range nodesMax {
@@ -49,10 +50,10 @@ type storedSnapshot struct {
 
 const (
 	snapshotBytes = 4
-	chunkBytes    = 2 // so that every snapshot takes two messages
+	chunkBytes    = 2 // half of snapshotBytes, so that a snapshot is sent in two chunks
 )
 
-// expand fills in the full description of the snapshot.
+// expand converts the compact form to a [raft.Snapshot].
 func (s *storedSnapshot) expand(into *raft.Snapshot) {
 	*into = raft.Snapshot{Index: s.index, Term: s.term, ConfigurationIndex: s.configurationIndex}
 	if s.index > 0 {
@@ -70,7 +71,7 @@ func storedSnapshotOf(s *raft.Snapshot) storedSnapshot {
 	}
 }
 
-// diskContents is everything on a disk. Entry i is at entries[i-1].
+// diskContents is one version of the hard state, the log and the snapshots on a disk. Entry i is at entries[i-1].
 type diskContents struct {
 	hard       raft.HardState
 	base       raft.Index
@@ -106,14 +107,15 @@ func (d *disk) complete() {
 	d.durable++
 }
 
-// crash makes the oldest keep pending writes durable, and loses the rest.
+// crash loses the pending writes, except for the given number of oldest writes, which become durable.
 func (d *disk) crash(keep uint32) {
 	d.versions[0] = d.versions[keep]
 	d.durable += uint64(keep)
 	d.pending = 0
 }
 
-// storage implements [raft.Storage] on a disk, with buffers for the results.
+// storage implements [raft.Storage] on a disk. Its buffers hold the configurations and snapshot chunks that its methods
+// return.
 type storage struct {
 	*disk
 	prefixes       *logPrefixes
@@ -197,7 +199,8 @@ var values = func() (v [256]byte) {
 	return v
 }()
 
-// entry fills in the full entry.
+// entry converts the compact form to a [raft.Entry]. For a configuration change, it fills in the given configuration
+// and makes the entry point to it.
 func (e *storedEntry) entry(index raft.Index, into *raft.Entry, configuration *raft.Configuration) {
 	*into = raft.Entry{Index: index, Term: e.term, Kind: e.kind}
 	switch e.kind {
@@ -236,7 +239,7 @@ func (s *storage) Intact(snapshot *raft.Snapshot) bool {
 	return staged.index == snapshot.Index && uint64(staged.received) == snapshot.Size && uint64(staged.state) == snapshot.Digest
 }
 
-// Room implements [raft.Storage]: there is always enough.
+// Room implements [raft.Storage]. It reports more free space than an exploration can use.
 func (s *storage) Room() raft.Room { return raft.Room{Entries: 1 << 20, Bytes: 1 << 20} }
 
 // Durable implements [raft.Storage].
@@ -260,7 +263,7 @@ func (s *storage) Write(w *raft.Write) {
 	s.latest().apply(w, s.prefixes)
 }
 
-// apply performs a write.
+// apply changes the contents as a write of the core requests.
 func (c *diskContents) apply(w *raft.Write, prefixes *logPrefixes) {
 	switch w.Kind {
 	case raft.WriteIdentity, raft.WriteSnapshot:

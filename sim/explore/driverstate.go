@@ -11,10 +11,10 @@ import (
 type driverState [driverStateWords]uint64
 
 // These are the numbers of the fields that the explorer reads or normalizes. The numbers are assigned in
-// raft/state_visitor.go and never change. TestTheExplorerKnowsEveryFieldOfTheCore lists the fields that are compared
-// unchanged.
+// raft/state_visitor.go and never change. TestTheExplorerKnowsEveryFieldOfTheCore fails if the core gains a field that
+// the explorer does not know.
 const (
-	fieldReleasedBytes = 6 // bytes counted before the first uncommitted entry
+	fieldReleasedBytes = 6 // the running total of entry bytes, up to the entries that still count as uncommitted
 	fieldTotalBytes    = 7
 
 	fieldCompactionWrite = 33
@@ -39,7 +39,7 @@ const (
 	fieldTimeout       = 82
 
 	fieldPreVotes   = 72
-	fieldSuccession = 95 // the follower's turn to campaign after a hint, or 0; not normalized
+	fieldSuccession = 95 // the node's phase in the election after a hint that its leader is gone, or 0 without a hint
 	fieldForced     = 98
 	fieldRetrying   = 108
 
@@ -67,8 +67,8 @@ var (
 	fieldsMember = [2]int{112, 116}
 	// fieldsSlots are the ranges of the fields that hold a set of slots.
 	fieldsSlots = [][2]int{{64, fieldPreVotes}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
-	// fieldsBySlot are the fields that have an element for each slot. In the first five fields, the elements are
-	// members.
+	// fieldsBySlot are the fields that have an element, or a queue of elements, for each slot of a configuration. In
+	// the first five fields, the elements are values of type [raft.Member].
 	fieldsBySlot = []int{
 		131, 135, 144, 156, fieldPeers, fieldEchoedRound, 177, 178, fieldSentInRound, fieldEchoedStart, fieldContact,
 		193, 194, 195, 196, 197, 198, 199, 200, 201, 202, 203, 204, 205, 206, 207, 208, 209, fieldPeersLast,
@@ -84,8 +84,8 @@ const (
 // A fieldRange is the position of a field's elements in a driverState.
 type fieldRange struct{ from, count int }
 
-// fieldRanges holds the position of every field, by field number. Most fields have one element, the fields in
-// fieldsBySlot have one for each server, and queues have room for their greatest length.
+// fieldRanges holds the position of every field, by field number. Most fields have one element. A field in fieldsBySlot
+// has room for nodesMax slots, and a queue has room for its greatest length.
 var fieldRanges = func() (all [fieldsMax]fieldRange) {
 	for field := range all {
 		all[field].count = 1
@@ -115,8 +115,8 @@ func (d *driverState) of(field int) []uint64 {
 func (d *driverState) at(field int) *uint64 { return &d[fieldRanges[field].from] }
 
 // element returns the address of a field's element, or nil if the state has no room for the element. For the queues of
-// Append messages in flight, the element's low byte is the position in the queue, and the higher bits are the peer's
-// slot.
+// Append messages in flight, the low byte of the argument element is the position in the queue, and the higher bits are
+// the peer's slot.
 func (d *driverState) element(field, element int) *uint64 {
 	if element > 0xff {
 		element = element>>8*inflightMax + element&0xff
@@ -134,10 +134,10 @@ func (d *driverState) Visit(field, element int, value uint64) uint64 {
 	} else if value != 0 && fieldRanges[field].count != nodesMax && fieldRanges[field].count != nodesMax*inflightMax {
 		panic(fmt.Sprintf("explore: field %d has an element %d: add it to fieldRanges in sim/explore/driverstate.go", field, element))
 	}
-	return value // unused slots are not saved
+	return value // a visitor that only saves must return each value unchanged
 }
 
-// A stateLoader is a visitor that returns the saved values.
+// A stateLoader is a [raft.Visitor] that loads a driverState into a driver, by returning the saved value of each field.
 type stateLoader driverState
 
 // Visit implements [raft.Visitor].
@@ -154,7 +154,7 @@ func (s *server) save() {
 	s.held = append(s.held[:0], s.driver.Fields(&s.fields)...)
 }
 
-// load restores the saved state into a freshly started driver.
+// load replaces the driver by a newly started driver, and copies s.fields and s.held into it.
 func (s *server) load() {
 	s.driver = s.fresh
 	copy(s.driver.Fields((*stateLoader)(&s.fields)), s.held)

@@ -7,9 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// encode serializes the server's normalized state. The first two bytes count the pending writes and the held messages.
-// They are followed by the position (2 bytes) and value (8 bytes) of each word that differs from the initial state. The
-// result is valid until the next call.
+// encode serializes the server's normalized state. The first two bytes count the pending writes and the messages that
+// the driver holds back. They are followed by the position (2 bytes) and value (8 bytes) of each word that differs from
+// s.template or, in a message, from zero. The result is valid until the next call.
 func (s *server) encode() []byte {
 	out := append(s.encoded[:0], byte(s.disk.pending), byte(len(s.held)))
 	at := 0
@@ -34,7 +34,7 @@ func (s *server) encode() []byte {
 
 var noMessage raft.Message
 
-// firstVersion returns the contents of the disk in the initial state.
+// firstVersion returns the initial contents of the disk, as s.template holds them.
 func (s *server) firstVersion() []uint64 {
 	return s.template[len(s.template)-len(wordsOf(s.disk.persisted())):]
 }
@@ -52,8 +52,8 @@ func bytesOf(words []uint64) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(&words[0])), 8*len(words))
 }
 
-// appendDifference appends the position and value of each word that differs from its counterpart in others. Positions
-// begin at at. Because most words are equal, whole blocks are compared first.
+// appendDifference appends the position and value of each word that differs from its counterpart in others. The
+// argument at is the position of the first word. Because most words are equal, whole blocks are compared first.
 func appendDifference(out []byte, at int, words, others []uint64) []byte {
 	const block = 16
 	for len(words) > 0 {

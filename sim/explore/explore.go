@@ -19,10 +19,10 @@ type Violation struct {
 type Result struct {
 	Distinct  uint64 // how many different states of the cluster were visited
 	Generated uint64 // how many transitions were taken, whether they led to new or to known states
-	Depth     int    // the number of steps from the initial state to the farthest state
+	Depth     int    // the number of steps to the farthest state visited, or in the longest random walk
 	Walks     uint64 // how many random walks were made
 	Servers   uint64 // how many different states of a single server were seen
-	Bytes     uint64 // the peak memory use
+	Bytes     uint64 // the peak size of the explorer's tables, in bytes
 	// Limit says why the exploration ended early: "time", "memory" or "interrupted". It is empty if no limit was
 	// reached.
 	Limit     string
@@ -32,8 +32,9 @@ type Result struct {
 // Progress is called periodically with the counts so far.
 type Progress func(distinct, generated uint64, depth int)
 
-// Run explores until all states are visited, an invariant is violated, a limit is reached or the context ends. It
-// returns an error only if the options are invalid. The progress function may be nil.
+// Run explores until it has visited all states or taken all walks, an invariant is violated, a limit is reached or the
+// context ends. It returns an error if the options are invalid. A violation is not an error, but is reported in the
+// result. The progress function may be nil.
 func Run(ctx context.Context, options *Options, progress Progress) (*Result, error) {
 	chosen := *options
 	o := &chosen
@@ -55,7 +56,7 @@ func Run(ctx context.Context, options *Options, progress Progress) (*Result, err
 	return newWalker(space, l, first).run(), nil
 }
 
-// limits ends an exploration that runs out of time or memory.
+// limits decides when an exploration must end because it has run out of time or memory, or its context has ended.
 type limits struct {
 	ctx      context.Context
 	options  *Options

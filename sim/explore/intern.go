@@ -67,7 +67,7 @@ func (s *slab[T]) bytes() uint64 {
 type interner struct {
 	table []uint32 // a hash table of IDs, with open addressing
 	items slab[item]
-	arena []byte // the unused rest of the latest allocation
+	arena []byte // the free part of the latest block of memory, into which new strings are copied
 	held  uint64 // the total size of all allocations for strings, in bytes
 }
 
@@ -135,8 +135,8 @@ func (in *interner) grow() {
 
 func (in *interner) bytes() uint64 { return 4*uint64(len(in.table)) + in.items.bytes() + in.held }
 
-// An intMap is a hash table with open addressing. Neither keys nor values may be zero, because zero marks an empty cell
-// and a missing key.
+// An intMap is a hash table with open addressing. A key must not be zero, because zero marks an empty cell. A value
+// must not be zero, because get returns zero for a missing key.
 type intMap struct {
 	keys   []uint64
 	values []uint32

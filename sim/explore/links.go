@@ -2,7 +2,8 @@ package explore
 
 import "encoding/binary"
 
-// A queue is the ID of a link's packets, in order of arrival. Zero is the empty link.
+// A queue is the ID of a list of packets: either the packets on a link, in the order of sending, or the delayed
+// packets. Zero is the empty list.
 type queue uint32
 
 // queues interns all queues seen so far, as linked lists.

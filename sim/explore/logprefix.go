@@ -16,14 +16,14 @@ type logPrefixes struct {
 	nodes slab[prefixNode]
 }
 
-// A prefixNode is the last entry of a prefix.
+// A prefixNode stores a prefix as its last entry and the ID of the prefix before that entry.
 type prefixNode struct {
 	parent logPrefix
 	index  uint32 // the index of the entry
 	entry  storedEntry
 }
 
-// extend returns the prefix that results from appending an entry to the prefix before.
+// extend returns the prefix that results from appending an entry to the given prefix.
 func (l *logPrefixes) extend(before logPrefix, e *storedEntry) logPrefix {
 	var key [24]byte
 	binary.LittleEndian.PutUint32(key[0:], uint32(before))

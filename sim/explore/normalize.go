@@ -7,9 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// normalize saves the driver's state and removes differences that cannot affect
-// behaviour: absolute times and counters, and leader state in other roles.
-// The package comment gives the reasons, field by field.
+// normalize saves the driver's state in s.fields and s.held, and removes differences that cannot affect behaviour:
+// absolute times, absolute counters, and fields that the server's current role does not use. States that differ only in
+// these ways are then stored and explored once.
 func (s *server) normalize() {
 	s.save()
 	leads := s.driver.Node().Role() == raft.Leader
@@ -47,7 +47,7 @@ func (s *server) normalizeInstants(leads bool) {
 	}
 	*f.at(fieldElection) = baseTime + timeout
 	*f.at(fieldTimeout) = timeout
-	*f.at(fieldPendingSince) = baseTime // only the diskHangs call stalls a disk
+	*f.at(fieldPendingSince) = baseTime // so that a disk counts as stalled only in a diskHangs step, which backdates this time
 	*f.at(fieldRequestedAt) = 0
 	*f.at(fieldFreshAt) = 0
 	*f.at(fieldRoundStart) = 0
@@ -73,8 +73,9 @@ func (s *server) peers() raft.MemberSet {
 	return c.AllMembers() &^ c.Find(s.driver.Node().Self())
 }
 
-// normalizeRounds resets a follower's heartbeat rounds, which are never compared across
-// terms. It also clears the peer state of non-leaders and of unused slots.
+// normalizeRounds resets the counters of ReadIndex requests. If the server does not lead, it also resets the heartbeat
+// rounds, which are compared only within a term, and clears the state kept for all peers. On a leader, it clears that
+// state only for the slots that hold no peer.
 func (s *server) normalizeRounds(leads bool) {
 	f := &s.fields
 	*f.at(fieldReadRequest) = 0
@@ -124,12 +125,14 @@ func (s *server) normalizeWrites() {
 	}
 }
 
-// sortHeld sorts the held messages by receiver. Only their order per receiver matters.
+// sortHeld sorts the messages that the driver holds back by their receiver. The sort is stable, because order matters
+// among the messages to the same receiver.
 func (s *server) sortHeld() {
 	slices.SortStableFunc(s.held, func(a, b raft.Message) int { return cmp.Compare(a.To.ID, b.To.ID) })
 }
 
-// normalizeUncommitted shifts the running byte totals, so that they start from zero at the first uncommitted entry.
+// normalizeUncommitted shifts the running totals with which the core counts the bytes of uncommitted entries, so that
+// the totals start from zero. The core uses only their differences.
 func (s *server) normalizeUncommitted() {
 	f := &s.fields
 	floor := *f.at(fieldReleasedBytes)

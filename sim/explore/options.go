@@ -9,10 +9,11 @@ import (
 // A Strategy is an order in which states are visited.
 type Strategy string
 
-// The strategies. All but BreadthFirst are random walks, which can find bugs that lie too deep for a breadth-first
-// search to reach within its memory. Random walks continue until they reach Options.Walks or a limit.
+// All strategies but BreadthFirst are random walks, which can find bugs that lie too deep for a breadth-first search to
+// reach within its memory. The explorer starts new walks until it finds a violation, has taken Options.Walks walks, or
+// reaches the limit on time or memory.
 const (
-	// BreadthFirst visits every state and finds shortest paths.
+	// BreadthFirst visits every state that is reachable within the budgets, and finds a shortest path to a violation.
 	BreadthFirst Strategy = "bfs"
 	// Random chooses among the enabled steps with equal probability.
 	Random Strategy = "random"
@@ -35,27 +36,27 @@ type Options struct {
 	Proposals  int // commands proposed to a leader
 	Heartbeats int // heartbeat timers that fire
 	Crashes    int // crashes, each followed by a restart
-	Slow       int // times that a server's disk becomes slow, so that its writes stay pending
+	Slow       int // times that a disk becomes slow: its writes then stay pending until separate steps complete them
 	Drops      int // messages lost
 	Duplicates int // messages that are duplicated; the copy may arrive at any time
 	Reorders   int // messages that are delayed, so that later messages can overtake them
-	Changes    int // configuration changes
+	Changes    int // configuration changes requested of a leader
 	Snapshots  int // snapshots taken
 
-	// Symmetry treats states as equal if they differ only in server IDs. It requires
-	// [Options.Symmetric].
+	// Symmetry treats states as equal if they differ only in server IDs, which leaves fewer states to visit. It may be
+	// set only if [Options.Symmetric] returns true.
 	Symmetry bool
 
 	Strategy Strategy // by default BreadthFirst
 	Seed     uint64   // the seed of the random walks
-	StepsMax int      // the maximum length of a random walk
-	Walks    uint64   // the number of random walks; 0 means until a limit is reached
+	StepsMax int      // the most steps in a random walk; with 0, a walk takes no step
+	Walks    uint64   // the number of random walks; 0 means no limit
 
 	Time   time.Duration // the time limit; 0 means no limit
-	Memory uint64        // the memory limit in bytes; 0 means no limit
+	Memory uint64        // the memory limit in bytes, of which the tables may fill three quarters; 0 means no limit
 
-	// NoStallTimeout runs the core without the setting StallTimeout, which servers and boards normally use. A candidate
-	// then abandons its election whenever its election timer fires.
+	// NoStallTimeout sets [raft.Settings.StallTimeout] to 0, which turns off the core's rules for slow disks. For
+	// example, a candidate whose election times out then stops counting late votes when it begins its next pre-vote.
 	NoStallTimeout bool
 
 	// Hints is how often a follower may be told that its leader is gone, whether or not that is true. See
@@ -108,8 +109,9 @@ func (o *Options) check() error {
 }
 
 // Symmetric reports whether the budgets allow Symmetry, which requires that no server's behaviour depends on server
-// IDs. The core depends on IDs in only two cases: followers campaign in the order of their IDs after a hint, and a
-// leader that has a stalled disk or has removed itself chooses among equally good successors by their slots.
+// IDs. Hints rule out Symmetry, because followers then campaign in the order of their IDs. So do configuration changes,
+// and slow disks together with heartbeats, because a leader that hands over its leadership chooses the lowest slot
+// among equally good successors.
 func (o *Options) Symmetric() bool {
 	return o.Changes == 0 && o.Hints == 0 && (o.Slow == 0 || o.Heartbeats == 0)
 }
@@ -156,7 +158,7 @@ func (o *Options) budgets() [resources]budget {
 	}
 }
 
-// budgetsOf returns the limit of each resource.
+// budgetsOf returns how many events of each kind the options allow.
 func budgetsOf(o *Options) (most [resources]int) {
 	for r, b := range o.budgets() {
 		most[r] = *b.limit
@@ -164,8 +166,8 @@ func budgetsOf(o *Options) (most [resources]int) {
 	return most
 }
 
-// A budgetUse counts how much of each budget a history has used. The counters are packed into one word, six bits each,
-// because they are part of every stored state.
+// A budgetUse counts how much of each budget a history has used. The counters are packed into one word, because they
+// are part of every stored state. Each counter has six bits, except that the last counter, for hints, has four.
 type budgetUse uint64
 
 func (b budgetUse) of(r resource) int         { return int(b >> (6 * r) & 63) }

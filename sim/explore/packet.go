@@ -29,7 +29,7 @@ type packets struct {
 // A packetSummary caches the frequently used properties of a packet.
 type packetSummary struct {
 	from, to uint8 // the sender and the receiver, counted from 0
-	sticky   bool  // the packet asks for a vote that leader stickiness can refuse
+	sticky   bool  // the packet is a vote or pre-vote request that a server may refuse to protect its leader
 }
 
 // pack interns a message and its payload, and returns the packet's ID. It clears Message.After, which matters only to
@@ -54,8 +54,8 @@ func (p *packets) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	return p.add()
 }
 
-// normalizeStamp replaces the start time of a heartbeat round by the round's number. Both increase together, so
-// comparisons of stamps keep their results.
+// normalizeStamp replaces Message.Stamp, the start time of a heartbeat round, by the round's number, so that messages
+// do not differ only in absolute times. A later round never starts earlier, so stamps keep their order.
 func normalizeStamp(m *raft.Message) {
 	if m.Stamp != 0 {
 		m.Stamp = raft.Instant(m.Round)
@@ -124,7 +124,7 @@ func (p *packet) describe() string {
 	return text
 }
 
-// describeEntries formats entries: "[1:no-op 1:a]".
+// describeEntries formats each entry as its term and its contents, for example "[1:no-op 1:a]".
 func describeEntries(records []storedEntry) string {
 	var text strings.Builder
 	text.WriteString("[")

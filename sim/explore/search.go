@@ -17,7 +17,8 @@ type search struct {
 	result  Result
 }
 
-// limitCheckInterval is the number of states between checks of the limits.
+// limitCheckInterval is the number of expanded states, or of random steps or walks, between two checks of the time and
+// memory limits.
 const limitCheckInterval = 1 << 14
 
 func newSearch(space *stateSpace, l *limits) *search {
@@ -77,7 +78,8 @@ func (s *search) count() {
 	s.result.Servers = uint64(s.servers.items.length)
 }
 
-// expand adds all successors of a state to the batch, and stops at the first violation.
+// expand computes the successors of a state, and queues them in s.batch to be added to the visited set. It stops at the
+// first violation.
 func (s *search) expand(from state) {
 	s.actions = s.stateSpace.actions(from, s.actions[:0])
 	for i := range s.actions {
@@ -98,7 +100,7 @@ func (s *search) expand(from state) {
 	}
 }
 
-// flush marks the batch's states as visited, and adds the new ones to the next level.
+// flush adds the batch's states to the visited set, and appends the states that were not yet visited to the next level.
 func (s *search) flush() {
 	s.visited.prefetch(&s.batch)
 	for i := range s.batch.count {
@@ -109,7 +111,8 @@ func (s *search) flush() {
 	s.batch.count = 0
 }
 
-// canonical applies symmetry reduction, if it is on.
+// canonical renames the servers in s so that states which differ only in server IDs become equal. It does nothing if
+// symmetry reduction is off.
 func (space *stateSpace) canonical(s state) {
 	if space.renaming != nil {
 		space.renaming.canonical(s)
@@ -168,8 +171,9 @@ func (l *stateList) push(s state) {
 	copy(l.at(l.length-1), s)
 }
 
-// reuse takes a chunk of the other list as spare memory, if the state at position read was the last state in that
-// chunk. The next level of the search thus grows into the memory of the current level.
+// reuse takes over a chunk of the other list as spare memory once the caller has read the whole chunk. The argument
+// read is the position of the state that the caller has just read. The next level of the search thus grows into the
+// memory of the current level.
 func (l *stateList) reuse(other *stateList, read int) {
 	if read%stateListChunk == stateListChunk-1 || read == other.length-1 {
 		l.spare = append(l.spare, other.chunks[read/stateListChunk])

@@ -6,18 +6,18 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Times in nanoseconds. The values are arbitrary: the explorer decides when timers fire.
+// These times are in nanoseconds. Their magnitude does not matter, because the explorer decides when timers fire.
 const (
 	electionTimeout = 1000
 	heartbeat       = 100
 	stallTimeout    = 20 * electionTimeout
 	timeout         = electionTimeout * 3 / 2 // the randomized election timeout, which is the same for every server
-	baseTime        = 1_000_000               // what every clock shows between steps
+	baseTime        = 1_000_000               // the time to which normalization resets a server's clock after each step
 )
 
 const clusterNumber = 1
 
-// settings are the settings of every node.
+// settings configure every node of an exploration, except that Options.NoStallTimeout clears StallTimeout.
 var settings = raft.Settings{
 	ElectionTimeout: electionTimeout, Heartbeat: heartbeat, StallTimeout: stallTimeout,
 	MaxMessageBytes: 64, MaxInflightBytes: 256, MaxUncommittedBytes: 256,
@@ -29,9 +29,9 @@ var settings = raft.Settings{
 type server struct {
 	settings raft.Settings
 	driver   raft.Driver
-	fresh    raft.Driver    // a driver that has just started, and is connected to this server
-	fields   driverState    // the driver's state at the last save
-	held     []raft.Message // the driver's held messages at the last save
+	fresh    raft.Driver    // a copy of a newly started driver, which load uses as the base of every state
+	fields   driverState    // the driver's fields, as save or decode has left them
+	held     []raft.Message // the messages that the driver holds back until a write is durable
 	storage  storage
 	time     raft.Instant
 	prefixes *logPrefixes
@@ -39,7 +39,7 @@ type server struct {
 
 	state    machine
 	disk     disk
-	template []uint64 // the fixedMemory of the initial state, against which states are encoded
+	template []uint64 // the first server's initial fixedMemory; states are encoded as differences from it
 	encoded  []byte
 
 	sent  []uint32 // the IDs of the packets that the current step has sent, in order
@@ -66,7 +66,7 @@ type machine struct {
 
 // An event holds the results of a step that the checks of the whole cluster need.
 type event struct {
-	before struct { // the node's state before its latest step; one input may cause several steps
+	before struct { // the state before the latest step of the raft.Node; one call of the driver may cause several
 		role          raft.Role
 		term          raft.Term
 		vote          raft.Member
@@ -74,7 +74,7 @@ type event struct {
 		configuration membership
 	}
 	won       raft.Term  // the term whose election the server won, or 0
-	committed raft.Term  // the term in which the server advanced the commit index as leader, or 0
+	committed raft.Term  // the server's term if it advanced the commit index as leader, or 0
 	quorum    membership // the configuration under which the server committed
 	failure   string     // the violated invariant and a description, or ""
 }
@@ -112,7 +112,7 @@ func newServer(o *Options, prefixes *logPrefixes, packets *packets) (*server, []
 	return s, first, nil
 }
 
-// bootstrap makes the server an initial member that has just started.
+// bootstrap resets the server and starts it as the initial member in the given slot of a new cluster.
 func (s *server) bootstrap(slot, nodes int) raft.Refusal {
 	s.disk = disk{}
 	s.state = machine{}
@@ -137,7 +137,8 @@ func (s *server) start() raft.Refusal {
 // Now implements [raft.Clock].
 func (s *server) Now() raft.Instant { return s.time }
 
-// Jitter implements [raft.Clock]. It returns a constant, because the explorer decides when timers fire.
+// Jitter implements [raft.Clock]. It always returns half of the limit. No randomness is needed, because the explorer
+// decides when timers fire.
 func (s *server) Jitter(limit raft.Duration) raft.Duration { return limit / 2 }
 
 // CountsSuspendedTime implements [raft.Clock].

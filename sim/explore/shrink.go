@@ -2,7 +2,8 @@ package explore
 
 import "strings"
 
-// shrink removes the actions that the violation does not need, and describes the rest.
+// shrink shortens the walk that has violated an invariant, by removing ever smaller blocks of actions as long as the
+// same invariant is still violated. It returns the violation with the shortened path.
 func (w *walker) shrink(failure string) *Violation {
 	w.budgets = budgetsOf(w.options) // the swarm strategy may have lowered the budgets for this walk
 	rule, _, _ := strings.Cut(failure, ": ")
@@ -19,8 +20,8 @@ func (w *walker) shrink(failure string) *Violation {
 	return violation(example.failure, example.path)
 }
 
-// without tries to remove each run of size consecutive actions from the path, and keeps every removal after which the
-// same invariant is still violated.
+// without divides the path into blocks of size actions, and tries to remove each block, beginning at the end. It keeps
+// every removal after which the same invariant is still violated.
 func (w *walker) without(path []action, size int, rule string) []action {
 	for from := len(path) - size; from >= 0; from -= size {
 		shorter := append(append([]action(nil), path[:from]...), path[from+size:]...)

@@ -11,14 +11,14 @@ import (
 //   - each server's state,
 //   - the packets on each link,
 //   - the delayed packets, which may arrive at any time or never,
-//   - the latest commit,
+//   - the committed log, as a value of type commit,
 //   - the leader of each term, in three bits per term (two words),
-//   - the budgetUse (two words).
+//   - how much of each budget has been used (a budgetUse, two words).
 //
 // All but the last two items are IDs of interned values.
 type state []uint32
 
-// A stateLayout holds the position of each part of a state.
+// A stateLayout holds the position of each part of a state, counted in words.
 type stateLayout struct {
 	nodes   int // the number of servers, which is also the position of the first link
 	delayed int
@@ -59,14 +59,14 @@ func (s state) setWide(at int, w uint64) {
 type serverSummary struct {
 	log, durableLog logPrefix // the log with and without the pending writes
 	applied         logPrefix
-	hash            uint32 // equal for servers that differ only in server IDs
+	hash            uint32 // a hash that ignores server IDs, by which symmetry reduction sorts the servers
 	role            raft.Role
-	protectsLeader  bool  // leader stickiness would make the server refuse a vote
-	takesHint       bool  // the server follows a leader, and is not acting on a hint already
+	protectsLeader  bool  // the server does not lead, and may refuse votes because it has just started or heard from a leader
+	takesHint       bool  // the server follows a leader, and is not already acting on a hint that the leader is gone
 	pending         uint8 // the number of pending writes
 	snapshot        uint8 // the index of the latest snapshot
-	vote            uint8 // a server ID, or 0
-	leader          uint8 // a server ID, or 0
+	vote            uint8 // the ID of the server that got this server's vote, or 0
+	leader          uint8 // the ID of the leader that this server knows, or 0
 	mayCampaign     bool  // the server's election timer may fire
 }
 
@@ -84,14 +84,15 @@ type outcome struct {
 	first     uint32     // the position in stateSpace.sent of the first packet that the step sent
 	count     uint16     // the number of packets sent
 	won       uint8      // the term whose election the server won, or 0
-	committed uint8      // the term in which the server advanced the commit index as leader, or 0
+	committed uint8      // the server's term if it advanced the commit index as leader, or 0
 	quorum    membership // the configuration under which the server committed
 	failure   uint32     // the position in stateSpace.failures plus one, or 0 if no invariant was violated
 }
 
-// A stateSpace holds all server states, packets and link contents seen so far.
+// A stateSpace holds all server states, packets and link contents seen so far, and computes the transitions between the
+// states of the cluster.
 type stateSpace struct {
-	budgets [resources]int // the limit for each resource
+	budgets [resources]int // how many events of each kind a history may contain
 	stateLayout
 	server    *server
 	servers   interner
@@ -132,7 +133,7 @@ func newStateSpace(o *Options) (*stateSpace, state, error) {
 	return space, initial, nil
 }
 
-// internServer returns the ID of the loaded server's state.
+// internServer interns the state that is currently loaded in space.server, and returns the state's ID.
 func (space *stateSpace) internServer() uint32 {
 	id, fresh := space.servers.intern(space.server.encode())
 	if fresh {
@@ -196,7 +197,8 @@ func (space *stateSpace) step(id uint32, in input) *outcome {
 	return space.outcomes.at(space.outcomes.length - 1)
 }
 
-// internCommit returns the ID of the commit that follows the commit before, and commits prefix c in the given term.
+// internCommit returns the ID of the commit which records that log prefix c was committed in the given term. The
+// argument before is the ID of the previous entry's commit.
 func (space *stateSpace) internCommit(before uint32, c logPrefix, in raft.Term) uint32 {
 	key := uint64(before)<<40 | uint64(c)<<8 | uint64(in)
 	if known := space.successors.get(key); known != 0 {

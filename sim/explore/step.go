@@ -7,20 +7,20 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A call is what happens to a server.
+// A call is the kind of input that makes a server take a step.
 type call uint8
 
 const (
 	receive      call = iota // a packet arrives
-	receiveLate              // a packet arrives after leader stickiness has expired
+	receiveLate              // a packet arrives so late that the server no longer refuses votes to protect a leader
 	electionDue              // the election timer fires
 	heartbeatDue             // the heartbeat timer fires
-	pauseEnds                // the heartbeat timer fires after an election timeout without contact
+	pauseEnds                // the heartbeat timer fires after the leader was paused for an election timeout
 	diskHangs                // the heartbeat timer fires while the disk is stalled
-	propose                  // a client proposes the command with the given number
+	propose                  // a client proposes a command, whose one byte of data is the input's argument
 	persist                  // the oldest pending write becomes durable
-	restart                  // the server crashes, keeps the given number of pending writes, and restarts
-	change                   // the server is asked to make the given set of servers the voters
+	restart                  // the server crashes and restarts; the input's argument says how many pending writes survive
+	change                   // the server is asked to change the voters to the set in the input's argument
 	compact                  // the server takes a snapshot of its state machine
 	hint                     // the server gets the hint that its leader is gone
 )
@@ -42,8 +42,8 @@ func (i input) call() call       { return call(i >> 28) }
 func (i input) argument() uint32 { return uint32(i) << 4 >> 5 }
 func (i input) slowDisk() bool   { return i&1 != 0 }
 
-// step gives an input to the loaded server, applies the committed entries and normalizes the resulting state. It leaves
-// the step's results in s.sent and s.event.
+// step gives an input to the server, applies the committed entries and normalizes the resulting state. It leaves the
+// packets that the server sent in s.sent, and any election win, commit or violation in s.event.
 func (s *server) step(in input) {
 	s.execute(in)
 	if s.event.failure == "" {
@@ -51,7 +51,8 @@ func (s *server) step(in input) {
 	}
 }
 
-// execute is step without the normalization.
+// execute gives an input to the server, applies the committed entries and checks the server's invariants. Unlike step,
+// it does not normalize the state.
 func (s *server) execute(in input) {
 	s.sent = s.sent[:0]
 	s.event = event{}
@@ -86,8 +87,9 @@ func (s *server) execute(in input) {
 	s.checkStep()
 }
 
-// setClock sets the clock for a call. It advances the clock if the call needs a timer to be due or leader stickiness to
-// have expired. It reads the deadlines from s.fields, which must be up to date.
+// setClock sets the clock for a call. It advances the clock if the call needs a timer to be due, or needs the server to
+// have stopped refusing votes. For diskHangs, it also backdates the pending write, so that the disk counts as stalled.
+// It reads the deadlines from s.fields, which must be up to date.
 func (s *server) setClock(c call) {
 	now := s.instant(fieldNow)
 	s.time = now
@@ -108,7 +110,7 @@ func (s *server) setClock(c call) {
 	}
 }
 
-// receive delivers a packet.
+// receive passes the packet with the given ID to the driver, and records a violation if the driver refuses the packet.
 func (s *server) receive(id uint32) {
 	a := &s.arrived
 	a.packet = *s.packets.load(id)
@@ -137,7 +139,7 @@ func (s *server) checkProposal(_ raft.Index, _ raft.Term, refusal raft.Refusal) 
 	}
 }
 
-// restart crashes the server and starts it again.
+// restart crashes the server and starts it again. The argument says how many of the oldest pending writes survive.
 func (s *server) restart(keep uint32) {
 	s.disk.crash(keep)
 	s.disk.slow = false
@@ -155,7 +157,7 @@ func (s *server) change(voters raft.MemberSet) {
 	s.driver.Change(wanted) // a refusal is legitimate, for example while another change is in progress
 }
 
-// compact takes a snapshot of the state machine.
+// compact takes a snapshot of the state machine, and asks the driver to drop the entries that the snapshot covers.
 func (s *server) compact() {
 	applied := raft.Index(s.prefixes.lastIndex(s.state.applied))
 	s.driver.Compact(&raft.Snapshot{Index: applied, Digest: uint64(s.state.applied), Size: snapshotBytes}, applied)
@@ -191,7 +193,8 @@ func (s *server) apply() {
 	}
 }
 
-// recordBefore saves the node's visible state before its next step.
+// recordBefore saves the node's role, term, vote, indexes and configuration, so that Stepped can tell what the node's
+// next step has changed.
 func (s *server) recordBefore() {
 	n := s.driver.Node()
 	b := &s.event.before
@@ -204,7 +207,8 @@ func (s *server) recordBefore() {
 	b.configuration = membershipOf(c)
 }
 
-// Stepped implements [raft.Observer].
+// Stepped implements [raft.Observer]. It checks the invariants that compare the node's state before and after a step,
+// and records in s.event whether the node has won an election or committed entries as leader.
 func (s *server) Stepped(_ raft.Instant, _ *raft.Input, out *raft.Effects) {
 	n := s.driver.Node()
 	e := &s.event
@@ -236,8 +240,9 @@ func (s *server) Stepped(_ raft.Instant, _ *raft.Input, out *raft.Effects) {
 	s.recordBefore()
 }
 
-// checkSent checks that a message's term and vote are durable. Since a vote never changes
-// within a term, a server then votes once per term even across crashes (§3.8).
+// checkSent checks that the term of an outgoing message, and any vote that the message casts, are durable. Otherwise
+// the server could vote twice in a term after a crash (§3.8). Pre-vote requests and granted pre-votes are exempt,
+// because they carry a term that the sender has not entered.
 func (s *server) checkSent(m *raft.Message) {
 	hard := &s.disk.persisted().hard
 	if claims := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject); claims && hard.Term < m.Term {
@@ -254,7 +259,8 @@ func (s *server) checkSent(m *raft.Message) {
 	}
 }
 
-// checkStep checks the invariants that involve only this server, after a step.
+// checkStep checks, after a step, that the node has not stopped, and that its commit index, its log and its state
+// machine agree.
 func (s *server) checkStep() {
 	n := s.driver.Node()
 	c := s.disk.latest()

@@ -13,7 +13,7 @@ func (uniform) arrived(*walker)      {}
 // never occur, such as one server being cut off for a long time.
 type swarm struct {
 	budgets [resources]int // the full budgets, as the options give them
-	weights [256]uint32    // the weights of kinds of actions (from 0), servers (from 128) and links (from 160)
+	weights [256]uint32    // indexed from 0 by kind of action, from 128 by server, and from 160 by link
 	sums    []uint32       // the cumulative weights of the enabled actions
 }
 
@@ -22,7 +22,8 @@ func (s *swarm) begin(w *walker) {
 		s.budgets = w.budgets
 	}
 	for r, most := range s.budgets {
-		// An empty budget of hints draws no number, so that it does not change the walks of a seed.
+		// No random number is drawn for hints if the options allow none, because the extra draw would change which
+		// walks a seed produces.
 		if resource(r) != hints || most > 0 {
 			w.budgets[r] = w.random.below(most + 1)
 		}
@@ -56,16 +57,17 @@ func (s *swarm) choose(w *walker) int {
 func (s *swarm) arrived(*walker) {}
 
 // priorities implements probabilistic concurrency testing (Burckhardt and others, 2010). It always takes the enabled
-// action with the highest priority, and lowers that priority at a few random points of the walk. If a bug needs d
-// ordering constraints, the probability of finding it falls only with the walk's length to the power of d-1, and not
-// exponentially.
+// action with the highest priority. At a few random steps of the walk, called change points, it lowers the priority of
+// the chosen action, so that other actions can overtake that action. The method suits bugs that depend on the order of
+// only a few events.
 type priorities struct {
 	salt         uint64
 	changePoints [3]int
-	lowered      []uint64 // the original priorities that have been lowered; later elements rank lower
+	lowered      []uint64 // the original priorities of the actions that were demoted; the last demoted ranks lowest
 }
 
-// expectedSteps is the assumed length of a walk. The change points are drawn below it.
+// expectedSteps is the assumed length of a walk. The priorities strategy changes priorities only within this many steps
+// from the start.
 const expectedSteps = 80
 
 func (p *priorities) begin(w *walker) {
@@ -76,10 +78,11 @@ func (p *priorities) begin(w *walker) {
 	}
 }
 
-// priorityOf returns an action's original priority, which is a salted hash of its "thread": a link, a timer, or a kind
-// of fault at one place. Each variant of an action (a slow disk, the writes that survive a crash, the set of new
-// voters) has its own priority, because otherwise the first variant would always win. The top bit is set so that every
-// original priority outranks the lowered priorities.
+// priorityOf returns an action's priority before any lowering. The priority is a salted hash of the kind of the action
+// and of its link or server, which together play the part of a thread in probabilistic concurrency testing. Each
+// variant of an action (a slow disk, the writes that survive a crash, the set of new voters) has its own priority,
+// because otherwise the first variant would always win. The top bit is set so that every original priority outranks the
+// lowered priorities.
 func (p *priorities) priorityOf(a *action) uint64 {
 	thread := uint64(a.kind)<<16 | uint64(a.call)<<8
 	if a.link != 0 {
@@ -118,12 +121,13 @@ func (p *priorities) choose(w *walker) int {
 
 func (p *priorities) arrived(*walker) {}
 
-// coverage starts its walks from states that had a new coverageHash.
+// coverage is the coverage-guided strategy. When a walk reaches a state whose coverageHash has not been seen before,
+// the state is added to a corpus of limited size, from which later walks start.
 type coverage struct {
 	swarm
 	corpus []startState
 	seen   map[uint64]bool
-	end    int // the path length at which this walk ends, unless it finds new coverage
+	end    int // the path length at which this walk ends, unless it reaches a new coverageHash first
 }
 
 // A startState is a state from which walks may start, with the path that leads to it.
@@ -134,7 +138,7 @@ type startState struct {
 }
 
 const (
-	fruitlessStepsMax = 40 // a walk ends after this many steps without new coverage
+	fruitlessStepsMax = 40 // a walk ends after this many steps in a row without a new coverageHash
 	corpusMax         = 1 << 17
 )
 

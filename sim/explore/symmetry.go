@@ -7,14 +7,14 @@ import (
 )
 
 // An idPermutation permutes server IDs, for symmetry reduction. If two states differ only in IDs, so do their
-// successors, provided that no server's behaviour depends on IDs. The tests in symmetry_test.go check this assumption
-// for every step.
+// successors, provided that no server's behaviour depends on IDs. TestEveryStepIsTheSameWithPermutedServerIDs checks
+// this assumption on several small state spaces.
 type idPermutation struct {
 	space     *stateSpace
 	orders    [][]uint8      // all permutations; each maps a server's slot to its new slot
-	servers   []slab[uint32] // for each permutation, the memoized results of the method server
-	packets   []slab[uint32] // the same for the method packet
-	queues    []slab[uint32] // the same for the method queue
+	servers   []slab[uint32] // for each permutation, maps the ID of a server's state to the ID of the renamed state
+	packets   []slab[uint32] // for each permutation, maps the ID of a packet to the ID of the renamed packet
+	queues    []slab[uint32] // for each permutation, maps the ID of a queue to the ID of the renamed queue
 	candidate state
 	best      state
 }
@@ -42,8 +42,9 @@ func permute(begin []uint8, n int, into *[][]uint8) {
 	}
 }
 
-// canonical renames a state's servers so that all states that differ only in IDs become
-// equal. It only tries permutations that sort the servers by their ID-independent hashes.
+// canonical renames a state's servers so that all states that differ only in IDs become equal: it chooses the renaming
+// that gives the lexicographically smallest state. To save time, it tries only the permutations that sort the servers
+// by serverSummary.hash, which does not depend on IDs.
 func (p *idPermutation) canonical(s state) {
 	n := p.space.nodes
 	var hashes [nodesMax]uint32

@@ -1,7 +1,7 @@
 package explore
 
-// A visited set holds a 96-bit hash of each state. With 10⁹ states the chance of any
-// collision is 10⁻¹¹. It also keeps each state's predecessor, to reconstruct paths.
+// A visited set holds a 96-bit hash of each state. With 10⁹ states, the probability of any collision is below 10⁻¹¹. In
+// a breadth-first search, the set also keeps each state's predecessor, to reconstruct paths.
 type visited struct {
 	table  []uint32 // a hash table with open addressing; each cell holds a state's number plus one
 	states slab[visitedState]
@@ -50,9 +50,8 @@ func (v *visited) grow() {
 
 func (v *visited) bytes() uint64 { return 4*uint64(len(v.table)) + v.states.bytes() }
 
-// A batch holds states that wait to be added to the visited set. The set is far larger than the CPU's cache, so each
-// lookup waits for main memory. Looking up many states at once overlaps these waits, which makes an exploration twice
-// as fast.
+// A batch holds states that wait to be added to the visited set. In a large search the set is far larger than the CPU's
+// cache, so lookups wait for main memory. Looking up many states at once overlaps these waits.
 type batch struct {
 	count  int
 	hashes [batchMax]visitedState
@@ -71,7 +70,8 @@ func (b *batch) put(s state, from uint32) {
 	b.count++
 }
 
-// prefetch loads the memory that add will read into the cache.
+// prefetch reads the first table cell, and the stored state, that add will look at for each state of the batch, so that
+// add finds them in the CPU's cache.
 func (v *visited) prefetch(b *batch) {
 	if len(v.table) == 0 {
 		return

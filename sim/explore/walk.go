@@ -1,7 +1,7 @@
 package explore
 
 // A walker takes random walks through the state space. A walk ends when no action is enabled, after Options.StepsMax
-// steps, or when the strategy ends it.
+// steps, when the strategy ends the walk, or when a violation or a limit ends the whole exploration.
 type walker struct {
 	*stateSpace
 	*limits
@@ -45,13 +45,13 @@ func newWalker(space *stateSpace, l *limits, first state) *walker {
 	return w
 }
 
-// run takes walks until it has taken enough, a limit is reached or an invariant is violated.
+// run takes walks until it has taken Options.Walks of them, a limit is reached or an invariant is violated.
 func (w *walker) run() *Result {
 	r := &w.result
 	for r.Limit == "" && r.Violation == nil && (w.options.Walks == 0 || r.Walks < w.options.Walks) {
 		w.walk()
 		r.Walks++
-		// The limits are also checked here, because walks without any step never reach the check in moved.
+		// The method moved checks the limits only after steps, so walks that take no step need this second check.
 		if r.Walks%limitCheckInterval == 0 && r.Limit == "" {
 			r.Limit = w.limitReached(r, w.bytes())
 		}
@@ -78,8 +78,8 @@ func (w *walker) walk() {
 	}
 }
 
-// move takes the action that the strategy chooses. If the action turns out to be redundant, move removes it from
-// w.actions and lets the strategy choose again, until no action is left.
+// move takes the action that the strategy chooses. If apply reports that the action is redundant, move removes the
+// action from w.actions and lets the strategy choose again, until no action is left.
 func (w *walker) move() (failure string) {
 	for len(w.actions) > 0 {
 		i := w.strategy.choose(w)

@@ -1,6 +1,6 @@
-// Package flash simulates NOR flash for testing log storage. Erasing sets all bits of a sector to one, and
-// programming a block can only clear bits. The package also simulates every way in which a power failure or ageing
-// corrupts sectors and blocks.
+// Package flash simulates NOR flash for testing log storage. Erasing sets all bits of a sector to one, and programming
+// a block can only clear bits. The package also simulates writes and erases that a power failure interrupts, and bits
+// that get stuck as a sector wears out.
 //
 //	d := flash.New(flash.Options{Sectors: 12, SectorBytes: 4096, BlockBytes: 4}, choices)
 //	d.CutAfter(1234) // the power fails during the 1,235th step from now
@@ -96,7 +96,8 @@ func (d *Device) Clone(c Choices) *Device {
 	return &e
 }
 
-// CutAfter lets the given number of steps complete, and makes the power fail during the following step.
+// CutAfter lets the given number of steps complete, and makes the power fail during the following step. A step programs
+// one byte, or is one of the [EraseSteps] stages of erasing a sector.
 func (d *Device) CutAfter(steps uint64) { d.cut = d.steps + steps + 1 }
 
 // Off reports whether the power has failed.
@@ -108,11 +109,12 @@ func (d *Device) PowerOn() {
 	d.cut = 0
 }
 
-// Steps returns the number of steps that the device has taken.
+// Steps returns the number of steps that the device has taken: one for each programmed byte, and [EraseSteps] for each
+// erased sector. A step that a power failure has interrupted counts too.
 func (d *Device) Steps() uint64 { return d.steps }
 
-// Faults describes each misuse of the device so far: an access that was out of range or misaligned, or a block that was
-// programmed twice.
+// Faults describes each misuse of the device so far: an access that was out of range, a write that was misaligned, or
+// an attempt to program a block twice without an erase in between.
 func (d *Device) Faults() []string { return d.faults }
 
 // Erases returns how many times a sector has been erased.
@@ -121,8 +123,8 @@ func (d *Device) Erases(sector int64) uint32 { return d.erases[sector] }
 // FlipBits inverts the given bits of the byte at an offset.
 func (d *Device) FlipBits(offset int64, bits byte) { d.cells[offset] ^= bits }
 
-// Stick creates stuck bits in the byte at an offset. The bits in zero are cleared and no erase sets them again. The
-// bits in unchanged can no longer be cleared by programming.
+// Stick creates stuck bits in the byte at an offset. Both other arguments are bit masks. The bits of the mask zero are
+// cleared, and stay cleared after an erase. The bits of the mask unchanged can no longer be cleared by programming.
 func (d *Device) Stick(offset int64, zero, unchanged byte) {
 	d.stuckLow[offset] |= zero
 	d.stuckHigh[offset] |= unchanged
@@ -164,7 +166,9 @@ func (d *Device) ReadAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// WriteAt programs blocks: it clears the bits that are zero in p.
+// WriteAt programs whole blocks: it clears the bits that are zero in p. It returns an error if the range is not aligned
+// to blocks or lies outside the device, or if a block needs an erase first. It returns [ErrOff] if the power is off, or
+// fails during the write.
 func (d *Device) WriteAt(p []byte, off int64) (int, error) {
 	size := int64(len(p))
 	block := d.options.BlockBytes
@@ -231,7 +235,8 @@ func (d *Device) step() bool {
 	return d.off
 }
 
-// program clears the bits of a cell that are zero in b, except for stuck bits. A cleared bit is no longer weak.
+// program clears the bits of a byte that are zero in b, except for stuck bits. A bit that it clears no longer reads at
+// random.
 func (d *Device) program(at int64, b byte) {
 	clears := ^b &^ d.stuckHigh[at]
 	d.cells[at] &^= clears
@@ -288,8 +293,8 @@ func (d *Device) worn(sector int64) bool {
 	return d.options.Endurance != 0 && d.erases[sector] > d.options.Endurance
 }
 
-// tear simulates a power failure while the byte at an offset is being programmed. That byte is partly programmed, and
-// so may be the following bytes of its page.
+// tear simulates a power failure while the byte at an offset is being programmed. That byte is partly programmed. The
+// write's following bytes in the same page may be partly programmed too.
 func (d *Device) tear(at int64, rest []byte) {
 	d.tearByte(at, rest[0])
 	if page := d.options.PageBytes; page != 0 && d.choices.Draw(2) == 1 {
@@ -300,8 +305,8 @@ func (d *Device) tear(at int64, rest []byte) {
 	}
 }
 
-// tearByte clears a random subset of the bits that programming b would clear, and may leave some of the remaining bits
-// weak.
+// tearByte clears a random subset of the bits that programming b would clear. Some of the bits that it failed to clear
+// may become weak, which means that they read at random.
 func (d *Device) tearByte(at int64, b byte) {
 	clears := d.cells[at] &^ b &^ d.stuckHigh[at]
 	d.program(at, ^(byte(d.choices.Draw(256)) & clears))
@@ -320,8 +325,9 @@ func (d *Device) weaken(at int64, bits byte) {
 	}
 }
 
-// tearErase interrupts an erase. The sector ends up unchanged, partly erased, with random bits
-// set, with random bits cleared (as chips do before erasing), or erased with weak bits.
+// tearErase simulates a power failure during an erase. It chooses one of five outcomes for the sector: nothing changes;
+// only a prefix is erased; random bits are set; random bits are cleared, because chips program a sector before they
+// erase it; or the sector is erased, but a few bits read at random.
 func (d *Device) tearErase(sector int64) {
 	from, to := d.bounds(sector)
 	fill(d.programmed[from/d.options.BlockBytes:to/d.options.BlockBytes], true)

@@ -2,7 +2,7 @@ package flash
 
 import "time"
 
-// Times are how long a chip takes to erase a sector, and to program within a page.
+// Times are how long a chip takes to erase one sector, and to program one page or a part of a page.
 type Times struct{ Erase, Program time.Duration }
 
 // A TimedDevice is a Device whose writes and erases take time. An operation takes its full time even if the power fails
@@ -10,7 +10,7 @@ type Times struct{ Erase, Program time.Duration }
 type TimedDevice struct {
 	*Device
 	Times Times
-	// Wait is called with the duration of each operation, and should advance the caller's clock or sleep.
+	// Wait is called with the duration of each write or erase, and should advance the caller's clock or sleep.
 	Wait func(time.Duration)
 }
 
