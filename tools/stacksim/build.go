@@ -20,7 +20,7 @@ const workerPackage = "./tools/stacksim/internal/worker"
 // A builder compiles the worker with the patched Go runtime of package overlay.
 type builder struct {
 	*seeded.Builder
-	directory string // All build outputs go into this temporary directory.
+	directory string // This temporary directory receives the worker binary and the patched copies of source files.
 	goroot    string
 	goVersion string
 }

@@ -34,9 +34,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// These are the exit codes. Package kong has its own code for usage errors.
+// These are the exit codes of the command. For a usage error, the flag parser (package kong) exits with a code of its own.
 const (
-	exitFailed = 1 // A seed violated an invariant, an invariant was never evaluated, or the diagnoses scored too low.
+	exitFailed = 1 // A seed violated an invariant, no seed checked some invariant, or --diagnose scored too low.
 	exitBroken = 3 // The simulator could not be built or run, or was interrupted.
 )
 
@@ -105,7 +105,7 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(directory) //nolint:errcheck // it is temporary
+	defer os.RemoveAll(directory) //nolint:errcheck // A leftover temporary directory does no harm.
 	b, err := newBuilder(ctx, directory)
 	if err != nil {
 		return nil, err

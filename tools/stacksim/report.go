@@ -28,11 +28,11 @@ type summary struct {
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
 	Evaluations      result.Counts      `json:"evaluations"`
-	Unevaluated      []result.Rule      `json:"sleeping,omitempty"` // Unevaluated lists the invariants that no seed evaluated.
+	Unevaluated      []result.Rule      `json:"sleeping,omitempty"` // Unevaluated lists the invariants that no seed checked.
 	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // Coverage is in percent, by package.
-	*failure                            // This is the first failure after shrinking, or nil.
+	*failure                            // failure is the first failed seed, in its shrunk form, or nil.
 }
 
 // A failure describes a seed that violated an invariant. With --json, each failure is printed as one line.
@@ -71,7 +71,7 @@ func (r *report) add(finished *run) {
 	r.probes.add(finished.Coverage)
 	r.Exemptions.Add(finished.Exemptions)
 	r.Evaluations.Add(finished.Evaluations)
-	// Every run checks no-panic and no-spin, but the worker does not count those evaluations itself.
+	// Every run checks the invariants no-panic and no-spin, but the worker's result does not count those checks, so add them here.
 	r.Evaluations.Add(result.Counts{string(result.NoPanic): 1, string(result.NoSpin): 1})
 	fmt.Fprintln(r.hash, finished.Hash)
 	for _, injected := range finished.Injections {
@@ -168,11 +168,11 @@ func (r *report) finish() {
 		r.SimulatedSeconds, r.CPUSeconds, r.SimulatedSeconds/r.CPUSeconds)
 }
 
-// wholeSweep is the number of seeds from which a sweep fails unless it has evaluated every invariant.
+// wholeSweep is the number of seeds that must be enough to check every invariant at least once.
 const wholeSweep = 100
 
-// unevaluatedRules returns the invariants that no seed evaluated. It returns nil if the sweep is short, or if flags restrict what
-// the seeds do, because gaps are expected then.
+// unevaluatedRules returns the invariants that no seed checked. It returns nil if fewer than wholeSweep seeds ran, or if flags
+// restrict what the seeds do, because some invariants are then expected to go unchecked.
 func (r *report) unevaluatedRules() []result.Rule {
 	o := r.options
 	if r.Seeds < wholeSweep || o.Diagnose || o.Advice || len(o.With)+len(o.Faults)+len(o.Without) > 0 {

@@ -29,7 +29,7 @@ func (t *trial) String() string {
 	return fmt.Sprintf("%s: found by seed %d, in %.0f s: %s: %.200q", t.Diff, t.Seed, t.CPUSeconds, t.Rule, t.What)
 }
 
-// score searches for the bug of each diff that --score names, and prints how many were found.
+// score implements --score. Each matching diff adds a bug to the product, and score prints which of those bugs the seeds detect.
 func (o *options) score(ctx context.Context, b *builder, unpatched worker, out io.Writer) error {
 	diffs, err := filepath.Glob(o.Score)
 	if err != nil || len(diffs) == 0 {
@@ -55,7 +55,8 @@ func (o *options) scoreSwitches(ctx context.Context, bugFree worker, out io.Writ
 	})
 }
 
-// scoreEach searches for each of count bugs, and prints the results. withBug returns the name of a bug, and a worker that has the bug.
+// scoreEach runs the seeds against each of count bugs, and prints which bugs they detect. The function withBug returns the name of
+// the bug with a given index, and a worker that contains that bug.
 func (o *options) scoreEach(
 	ctx context.Context, count int, bugFree worker, out io.Writer, withBug func(int) (name string, _ worker, _ error),
 ) error {

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// schedulesPerPlan is the number of schedules with which a smaller plan is tried. Removing a fault changes all later timing, so
-	// a race may need several runs to recur.
+	// schedulesPerPlan is how many times a smaller plan is run at most, each time with another value of Plan.Schedule. Removing a
+	// fault changes all later timing, so a race may need several runs to recur.
 	schedulesPerPlan = 4
 	// shrinkBudget is the CPU time after which shrinking stops and returns the smallest failure found so far.
 	shrinkBudget = time.Minute
 )
 
-// shrink returns the smallest run it can find that violates the same invariant, by removing faults and then [plan.Parts].
+// shrink returns the smallest run that it can find that violates the same invariant as the failed run. It tries to remove faults
+// from the plan, and then to disable the optional features that [plan.Parts] lists.
 func shrink(ctx context.Context, runOnce runner, failed *run) (_ *run, err error) {
 	if failed.Violation.Rule == result.Deterministic {
 		runOnce = runOnce.twice

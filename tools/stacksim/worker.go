@@ -78,7 +78,8 @@ func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	return r, nil
 }
 
-// twice runs a plan twice and compares the hashes. A difference replaces any other violation, which could not be reproduced anyway.
+// twice runs a plan twice, and reports a violation of determinism if the hashes of the two runs differ. That violation replaces any
+// violation that the first run found, because the first run is then not reproducible.
 func (runOnce runner) twice(ctx context.Context, p plan.Plan) (*run, error) {
 	first, err := runOnce(ctx, p)
 	if err != nil {

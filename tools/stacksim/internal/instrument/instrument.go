@@ -1,6 +1,7 @@
-// Package instrument makes the instrumented copies of the product's files from which the simulator is built. It adds a site (an
-// injection point, see [probe.Site]) at each condition and wherever goroutines synchronize, and replaces some constant limits with
-// variables. A site at a condition is called a guard, and also measures branch coverage.
+// Package instrument makes the instrumented copies of the product's files from which the simulator is built. It adds sites
+// (injection points, see [probe.Site]) at the conditions of if statements and of switches without a tag, and at statements where
+// goroutines synchronize. It also replaces some constant limits with variables. A site at a condition is called a guard, and also
+// measures branch coverage.
 //
 // Invariants:
 //
@@ -20,7 +21,7 @@ import (
 	"strings"
 )
 
-// Packages lists the packages that are instrumented. The Raft core and its log are left out, because `driftless sim` tests them.
+// Packages lists the packages that are instrumented. The Raft core and package wal are left out, because `driftless sim` tests them.
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
 	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",

@@ -57,19 +57,20 @@ func (r ruleSet) allows(h *Identity, needs []Permission) bool {
 	return len(own) > 0
 }
 
-// MayAllow reports whether any server could have granted the permissions at or after the time since. A nil holder has all permissions.
+// MayAllow reports whether any server could have granted the permissions at or after the time since. A nil identity has all permissions.
 func (m *Model) MayAllow(h *Identity, since time.Duration, needs ...Permission) bool {
 	return h == nil || since <= h.Until &&
 		slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && r.allows(h, needs) })
 }
 
-// MayForbid reports whether any server could have denied the permissions. While rules change, MayAllow may be true as well.
+// MayForbid reports whether any access rules that a server could have enforced at or after the time since deny the permissions.
+// While the rules change, MayAllow may be true as well.
 func (m *Model) MayForbid(h *Identity, since time.Duration, needs ...Permission) bool {
 	return h != nil && slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && !r.allows(h, needs) })
 }
 
-// CheckAllowed checks that a client that got a response had permission at some time after its call began. If the response shows a
-// revision that was written later, the client must still have had permission when that revision was written.
+// CheckAllowed checks that a client that got a response had permission at some time after its call began. In a run's first cluster,
+// the client must also have had permission at some time after the revision in the response was written.
 func (m *Model) CheckAllowed(what any, h *Identity, since time.Duration, revision uint64, needs ...Permission) {
 	if h == nil {
 		return

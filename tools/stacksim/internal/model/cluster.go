@@ -35,8 +35,9 @@ type step struct {
 	entry
 	effect
 	store      Store
-	at, served time.Duration // These are the time and the value of Model.HealthyTime when the entry was first applied.
-	// first names the first server that reached this state. All other servers must match that server's checksums in hidden.
+	at, served time.Duration // at is when the entry was first applied, and served is Model.HealthyTime at that moment.
+	// first names the first server that reached this state, and hidden holds the checksums of its internal state. Every other
+	// server must have the same checksums after this entry.
 	first  string
 	hidden InternalState
 	// isSkipped says that a snapshot of the initial state covers the entry, and that no server has applied the entry yet.
@@ -59,7 +60,7 @@ type Replica struct {
 // InternalState holds checksums of the replicated state that clients can't read.
 type InternalState struct {
 	Metadata, Sessions uint32
-	Digests            uint32 // Digests also covers each session's last command, which earlier feature levels omit from snapshots.
+	Digests            uint32 // Digests covers the session table and the digest of each session's last command.
 }
 
 func (c *cluster) begin(index uint64, s Store) {
@@ -106,7 +107,8 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	c.compare(r, s, "loading")
 }
 
-// skipTo adds placeholder steps up to index, because a leader takes a snapshot of the initial state before any server applies an
+// skipTo adds placeholders for the entries up to index, if the cluster has not applied a command yet. A server may load a snapshot
+// of entries that the model has not seen, because a leader takes a snapshot of the initial state before any server applies an
 // entry. Such a snapshot covers no commands, so it must contain exactly the keys with which the cluster began.
 func (c *cluster) skipTo(index uint64) {
 	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
@@ -140,7 +142,8 @@ func (c *cluster) restore(first uint64) {
 	c.begin(first, StoreOf(backup))
 }
 
-// Applying checks that a server is about to apply the same entry as all others. For the first such server, the model applies it too.
+// Applying checks that the entry that a server is about to apply equals the entry that other servers have applied at that index. If
+// no server has reached the index before, the model applies the entry to its own state.
 func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	c := m.clusterOf(r)
 	if c.step(r.Index) == nil || uint64(e.Index) != r.Index+1 {
@@ -212,7 +215,8 @@ func (c *cluster) advance(r *Replica, e entry) {
 	}
 }
 
-// compare checks a server's keys against the model, and its hidden state against the first server that reached the step.
+// compare checks a server's keys against the model. The model can't predict the checksums of internal state, so compare checks the
+// checksums against the first server that reached the same entry.
 func (c *cluster) compare(r *Replica, s *step, doing string) {
 	if r.Keys != nil {
 		c.reporter.Evaluate(result.ReplicasEqual)

@@ -29,7 +29,8 @@ type Command struct {
 	Kind Kind
 	If   []Condition
 	Then []Change
-	// Only a Tick uses Clock and Seen. It advances the expiry clock to Clock, and starts the TTLs that were set up to the entry Seen.
+	// Only a Tick uses Clock and Seen. A Tick advances the expiry clock to Clock, and starts the countdown of TTLs that were set or
+	// renewed by log entries up to the index Seen.
 	Clock time.Duration
 	Seen  uint64
 }

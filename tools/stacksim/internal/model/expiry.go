@@ -7,11 +7,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// lateMax is how late a key may expire in a healthy cluster. The manual promises about a second, and the rest is a margin because
-// Model.HealthyTime is measured by sampling.
+// lateMax is how late a key may expire in a healthy cluster. It includes a margin, because Model.HealthyTime is measured by sampling.
 const lateMax = 1500 * time.Millisecond
 
-// An expiryTracker remembers the ticks that are needed to compare the store's expiry clock with true time while any key has a TTL.
+// An expiryTracker remembers earlier ticks, the commands that advance the store's expiry clock, so that the model can compare that
+// clock with true time. The tracker is reset whenever no key has a TTL.
 type expiryTracker struct {
 	lastTick *step // lastTick is the latest tick command, or nil.
 	backlog  *step // backlog is the tick since which every tick has left overdue keys undeleted, or nil.
@@ -41,8 +41,8 @@ func (c *cluster) checkExpiry(r *Replica, before Store, s *step) {
 	}
 }
 
-// checkNotEarly checks that a tick charges no key more of its TTL than has really passed since the key's renewal. This detects an
-// expiry clock that runs fast long before a key actually expires early.
+// checkNotEarly checks that, after a tick, no key has used up more of its TTL than the time that has really passed since the key's
+// renewal. This check detects a fast expiry clock long before a key actually expires early.
 func (c *cluster) checkNotEarly(before Store, s *step) {
 	_, running := before.expiring()
 	for _, record := range running {
@@ -57,8 +57,9 @@ func (c *cluster) checkNotEarly(before Store, s *step) {
 	}
 }
 
-// checkPace checks how far a tick advances the expiry clock. An outage may use up only about a quarter of a key's remaining TTL,
-// and an election must not extend a TTL.
+// checkPace checks how far a tick advances the expiry clock. Even after a long outage, a tick may use up only a quarter of a key's
+// remaining TTL, plus about two seconds. The clock must also keep up with the time for which the cluster was healthy, so that a
+// change of leader does not extend TTLs.
 func (c *cluster) checkPace(r *Replica, before Store, s *step) {
 	_, running := before.expiring()
 	if c.lastTick == nil || len(running) == 0 {

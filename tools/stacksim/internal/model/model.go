@@ -4,8 +4,9 @@
 // when. Unlike a general linearizability checker, it therefore never has to search for an order of operations. It checks that:
 //
 //   - Each server gives the model's response to each entry, and has the model's state after applying an entry or loading a
-//     snapshot.
-//   - Each command that takes effect was sent by a caller, and that caller gets the model's response.
+//     snapshot. For a large store, the keys are compared only after a sample of the entries.
+//   - Each write that takes effect was sent by a caller, and a caller that gets a response gets the model's response. Expiry ticks,
+//     lock operations and the commands of a restore need no caller.
 //   - Each read, list, mirror and backup shows a state that was current at a time that its read consistency allows.
 //   - Each watch delivers the model's events.
 //
@@ -26,7 +27,7 @@ type Reporter interface {
 	Now() time.Duration
 	// Fail ends the run with a violation of an invariant. It does not return.
 	Fail(rule result.Rule, format string, values ...any)
-	// Evaluate counts a check of each invariant. Call it only where the check that follows could fail.
+	// Evaluate records that the given invariants are being checked, for the statistics of a run. Call it only where the check could fail.
 	Evaluate(rules ...result.Rule)
 	Exempt(exemption result.Exemption)
 }
@@ -48,7 +49,8 @@ type Model struct {
 	ClockDriftUntil time.Duration
 	// HealthyTime is the total time for which the cluster has had a working leader and no fault.
 	HealthyTime time.Duration
-	// Changed, unless nil, is called with each event. requested says whether a request known to the model caused the event.
+	// Changed, unless nil, is called with each change to a key. requested says whether a [Request] caused the change, as opposed to
+	// an expiry or a lock operation, for example.
 	Changed func(e Event, requested bool)
 
 	reporter  Reporter
@@ -114,8 +116,8 @@ func (m *Model) LastIndex() uint64 { return m.present().last().index }
 // Versions returns the current cluster's feature level and state machine version.
 func (m *Model) Versions() (release, version uint32) { return m.present().release, m.present().version }
 
-// KeepsDigests reports whether all sessions were opened at a feature level whose snapshots keep the digest of each session's last
-// command. Only then can servers always reject a different command that reuses a sequence number.
+// KeepsDigests reports whether the cluster's feature level, now and when each session was opened, makes snapshots keep the digest
+// of each session's last command. Only then can servers always reject a different command that reuses a sequence number.
 func (m *Model) KeepsDigests() bool {
 	return m.present().release >= protocol.CoordinationFeatureLevel && !m.present().hasOldSessions
 }

@@ -24,7 +24,8 @@ const (
 // AnyAge is the staleness of a stale read that has no staleness bound.
 const AnyAge = time.Duration(math.MaxInt64)
 
-// LockPrefix is the prefix of all lock keys. The Go client writes these keys on its own, so the model expects no Request for them.
+// LockPrefix is the prefix of the workload's lock keys. The commands that acquire, renew and release locks are generated inside the
+// product, so the model expects no [Request] for them.
 const LockPrefix = "lock/"
 
 // A Request is a write or a read, together with its response.
@@ -38,7 +39,7 @@ type Request struct {
 	Term uint64
 	// PinnedToCluster says that the command may take effect only in the cluster that was current when the request began.
 	PinnedToCluster bool
-	// Done and Number are the fields of the [Response]. Each is nil if the caller did not receive that field.
+	// Done says whether the command succeeded, and Number is the number in its [Response]. Each is nil if the caller did not learn it.
 	Done   *bool
 	Number *uint64
 
@@ -48,7 +49,7 @@ type Request struct {
 
 	Began      time.Duration
 	generation int
-	steps      int // steps is the number of steps that the cluster had when the request began.
+	steps      int // steps is the length of cluster.steps when the request began, and tells earlier log entries from later ones.
 	history    *commandHistory
 	execution  *execution
 }
@@ -69,7 +70,8 @@ type commandHistory struct {
 	executions []*execution
 }
 
-// An execution is a step that executed a command. position is the step's index in the steps of its cluster.
+// An execution records a log entry whose command the state machine ran, as opposed to skipping it as a duplicate. generation is the
+// entry's cluster, as an index into Model.clusters, and position is the entry's index in that cluster's steps.
 type execution struct {
 	*step
 	generation, position int
@@ -100,7 +102,7 @@ func (m *Model) BeginKeyRestore(backup Page) {
 }
 
 // checkCause checks that a caller or a restore asked for an executed command. It returns false for commands that have no Request:
-// ticks, invalid commands, lock operations, and the commands of an unfinished key-by-key restore.
+// expiry ticks, invalid commands, lock operations, and the commands of an unfinished key-by-key restore.
 func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	command := s.command
 	restores := func(item Item) bool {
@@ -115,8 +117,8 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 		if !c.isFullyRestored(before) {
 			return false
 		}
-		// A caller may send an identical command, because empty values are not unique. The restore has finished, so a command from
-		// the operator must have no effect now.
+		// The restore has finished, so a repeated command of the restore must have no effect. If the command did change a key, a
+		// caller must have sent an identical command, which can happen because empty values are not unique.
 		if h := c.historyOf(command); len(s.events) == 0 {
 			c.Invoke(&Request{Caller: "the operator", Command: command})
 		} else if len(h.executions) >= h.unrefused {
@@ -163,7 +165,7 @@ func (m *Model) checkExecutionCount(h *commandHistory) {
 
 // Return checks the outcome of a request. It may be called again for the same request, because a session lets a caller resend it.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
-	if !m.MayAllow(r.Identity, r.Began, r.Permissions()...) { // Only a forbidden request can violate the invariant.
+	if !m.MayAllow(r.Identity, r.Began, r.Permissions()...) { // Only a forbidden request puts access control to the test.
 		m.reporter.Evaluate(result.Access)
 	}
 	if outcome == Answered || r.Page.More {
@@ -182,12 +184,14 @@ func (m *Model) Return(r *Request, outcome Outcome, err error) {
 	}
 }
 
-// checkWrite looks for an execution that happened during an answered write, and that produced the response that the caller received.
+// checkWrite checks a write that got a response. The command must have been executed after the request began, with the result that
+// the caller received.
 func (m *Model) checkWrite(r *Request) {
 	var responses []Response
 	for _, e := range r.history.executions {
 		isEarlier := e.generation < r.generation || e.generation == r.generation && e.position < r.steps
-		// A request with a Term may match a claimed execution, because an identical request without a Term may have claimed it wrongly.
+		// Skip executions that came before the request, or that were matched to another response. A request with a Term may still
+		// use a matched execution, because the execution may have been wrongly matched to an identical request without a Term.
 		if e != r.execution && (isEarlier || e.claimed && r.Term == 0 || r.execution != nil) {
 			continue
 		}
@@ -208,7 +212,8 @@ func (m *Model) checkWrite(r *Request) {
 		r, r.Done != nil && *r.Done, *cmp.Or(r.Number, new(uint64)), r.Term, responses)
 }
 
-// findReadState returns the latest step whose state matches a read's page, the step's cluster, and when the next step replaced it.
+// findReadState finds the latest state of the model that matches a read's result. It returns the state's cluster and step, and the
+// time at which the next entry replaced the state. The step is nil if no state matches.
 func (m *Model) findReadState(r *Request) (_ *cluster, _ *step, until time.Duration) {
 	for _, c := range slices.Backward(m.clusters[r.generation:]) {
 		until = AnyAge

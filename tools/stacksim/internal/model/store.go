@@ -136,8 +136,8 @@ func (s Store) expires() bool {
 	return slices.ContainsFunc(s.items, func(record *stored) bool { return record.TTL > 0 })
 }
 
-// expiring returns the keys with a TTL. The countdown of the waiting keys has not started yet, and they are sorted by their last
-// renewal. The running keys are sorted by deadline.
+// expiring returns the keys that have a TTL, in two lists. waiting has the keys whose countdown no tick has started yet, sorted by
+// their last renewal. running has the other keys, sorted by deadline.
 func (s Store) expiring() (waiting, running []stored) {
 	for _, record := range s.items {
 		if record.deadline > 0 {

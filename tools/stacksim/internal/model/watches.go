@@ -15,7 +15,8 @@ type Watch struct {
 	IsExact bool
 	// Reached is the revision up to which the watcher has received all changes.
 	Reached uint64
-	// Latest is nonzero while the watch's start is not yet known. The watch then starts after some revision from Reached to Latest.
+	// Latest is nonzero while the model does not know the revision after which the server began the watch. That revision then lies
+	// between Reached and Latest.
 	Latest  uint64
 	cluster *cluster
 }
@@ -50,7 +51,8 @@ func (w *Watch) next() (next Event) {
 	return next
 }
 
-// resolveStart fixes the start of a watch whose start was not yet known, from the first revision that the server reveals.
+// resolveStart decides where a watch began if the model did not know its start, by assuming the given revision, limited to the
+// range from Reached to Latest. It has no effect once the start is known.
 func (w *Watch) resolveStart(revision uint64) {
 	w.Reached, w.Latest = max(w.Reached, min(w.Latest, revision)), 0
 }
@@ -91,8 +93,9 @@ func (w *Watch) Covers(revision uint64) bool {
 	return w.cluster == w.cluster.present() && (next.Revision == 0 || next.Revision > revision)
 }
 
-// CheckHistoryLost checks that a server was entitled to end a watch because the next change had dropped out of the server's history.
-// connected says that the watcher was waiting at a healthy server, where a watch must not end unless a key with its prefix changed.
+// CheckHistoryLost checks that a server was entitled to end a watch because the next change had dropped out of the server's
+// history. connected says that the watcher was waiting at a healthy server. The server must then not end the watch, unless a key
+// with the watched prefix has changed.
 func (w *Watch) CheckHistoryLost(connected bool) {
 	c := w.cluster
 	ofPrefix := *w
@@ -107,12 +110,13 @@ func (w *Watch) CheckHistoryLost(connected bool) {
 	c.reporter.Exempt(result.WatchHistoryLost)
 }
 
-// CheckMirror checks that a mirror's copy of the keys matches a state of the model, and is not older than the mirror's previous copy.
-// It returns the position of the new copy, which the caller passes as before in the next call. In the first call, before is nil.
+// CheckMirror checks a mirror, which is a client's continuously updated copy of the keys under a prefix. The copy must match a
+// state of the model, and must not be older than the mirror's previous copy. CheckMirror returns the position of the new copy,
+// which the caller passes as the argument before in the next call. In the first call, before is nil.
 func (m *Model) CheckMirror(name, prefix string, before *Watch, got Page) *Watch {
 	same := func(a, b Item) bool { return a.Key == b.Key && a.Value == b.Value && a.Revision == b.Revision }
 	for _, c := range slices.Backward(m.clusters) {
-		// A copy has the revision of its last event, which may be in the middle of a step that has several events.
+		// One log entry may change several keys, each with its own revision, so find the first entry that reaches the copy's revision.
 		at := sort.Search(len(c.steps), func(i int) bool { return c.steps[i].store.Revision >= got.Revision })
 		if at < len(c.steps) && got.Revision >= c.steps[0].store.Revision && c.isFullyRestored(c.steps[at].store) &&
 			slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
@@ -130,8 +134,8 @@ func (m *Model) CheckMirror(name, prefix string, before *Watch, got Page) *Watch
 	return nil
 }
 
-// itemsAt returns the items under a prefix after step number at. The deletions of a tick are not atomic, so for a tick, only the
-// deletions up to the given revision are applied.
+// itemsAt returns the items under a prefix in the state of c.steps[at]. If that entry is an expiry tick, only its deletions up to
+// the given revision are applied, because a mirror may see the deletions of one tick separately.
 func (c *cluster) itemsAt(at int, revision uint64, prefix string) []Item {
 	s := c.steps[at]
 	if at == 0 || s.command.Kind != Tick {

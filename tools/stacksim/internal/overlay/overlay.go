@@ -1,5 +1,5 @@
-// Package overlay patches copies of a few files of the Go runtime and standard library, so that a seed determines every choice that
-// is otherwise random. The go command compiles the copies in place of the originals through its flag -overlay.
+// Package overlay patches copies of a few files of the Go runtime and standard library, so that a seed determines the scheduling of
+// goroutines and the random numbers. The go command compiles the copies in place of the originals through its flag -overlay.
 //
 // Invariants:
 //
@@ -18,7 +18,7 @@ import (
 	"regexp"
 )
 
-// The edits were tested with these releases of Go. They also apply to the other patch releases of the same two versions.
+// The edits were tested with these two releases of Go. [Supports] also accepts the other patch releases of the same minor versions.
 const (
 	// Toolchain is used instead of the installed Go if the edits don't support the installed version.
 	Toolchain = "go1.26.8"
@@ -50,12 +50,14 @@ var edits = []edit{
 		"if seeded.count > 0 && pp.runqhead == pp.runqtail { return seededGet(), false }"),
 	prepend("runtime/proc.go", "runqempty", "if seeded.count > 0 { return false }"),
 
-	// The seed also determines math/rand, crypto/rand, the order of maps, the case of a select, and the order of simultaneous timers.
+	// The seed also determines math/rand, crypto/rand, the iteration order of maps, the case that a select takes, and the order in
+	// which simultaneous timers fire.
 	{"runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "clear(seed[:]); $0"},
 	prepend("runtime/rand.go", "rand", "if getg().bubble != nil { return seededNext() }"),
 	{"runtime/select.go", `cheaprandn\(`, "randn("},
-	// A timer draws its random tie-breaker when it is set. Unpatched Go draws the number when the timer is queued, but a select
-	// queues timers in the order of their channels' addresses, which varies between runs.
+	// Timers that fire at the same time are ordered by a random number, which these two edits draw when a timer is set. Unpatched
+	// Go draws the number when the timer is queued, but a select queues timers in the order of their channels' addresses, which
+	// varies between runs.
 	{"runtime/time.go", `t\.rand = cheaprand\(\)`, ""},
 	{"runtime/time.go", `^\tt\.when = when$`, "$0; if t.isFake { t.rand = rand32() }"},
 	importRuntime("crypto/internal/sysrand/rand.go"),
@@ -81,7 +83,7 @@ var edits = []edit{
 	{"runtime/time.go", `gp\.bubble = bubble`, "$0; gp.process = t.process"},
 	{"runtime/time.go", `gp\.bubble = nil`, "$0; gp.process = nil"},
 
-	// The simulator may delay a goroutine wherever the goroutine locks a mutex or runs a select.
+	// These edits call the simulator, which may delay the goroutine, at the start of sync.Mutex.Lock and of a select.
 	importRuntime("sync/mutex.go"),
 	prepend("sync/mutex.go", "(m *Mutex) Lock", "runtime.SeededCheckpoint()"),
 	prepend("runtime/select.go", "selectgo", "SeededCheckpoint()"),

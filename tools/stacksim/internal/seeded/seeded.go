@@ -1,7 +1,8 @@
 // Package seeded runs a function deterministically and in virtual time, on the Go runtime that package overlay has patched.
 //
-// The simulator can delay the product's goroutines at two kinds of places. A checkpoint is any mutex lock or select. A site is an
-// injection point that package instrument has added to the product's code, at a condition or where goroutines synchronize.
+// The simulator can delay the product's goroutines at two kinds of places. A checkpoint is a call of sync.Mutex.Lock, or a select
+// among several channels. A site is an injection point that package instrument has added to the product's code, at a condition or
+// where goroutines synchronize.
 //
 // Invariants, within [Run]:
 //
@@ -35,12 +36,12 @@ var runtimeHooks struct {
 // Options say how goroutines are scheduled.
 type Options struct {
 	Seed uint64
-	// At one in DelayOneIn checkpoints, a goroutine of a process sleeps for up to DelayMax. Zero disables these delays.
+	// At one in DelayOneIn checkpoints, a goroutine of a [Process] sleeps for up to DelayMax. A DelayOneIn of 0 disables these delays.
 	DelayOneIn int
 	DelayMax   time.Duration
 	// Quiet reports whether the random delays at checkpoints are currently suspended.
 	Quiet func() bool
-	// StallEnd returns the time by which every goroutine that is stalled at a site will have resumed.
+	// StallEnd returns the time at which the last of the long stalls ends that the simulator has injected at sites.
 	StallEnd func() time.Time
 	// Spinning is called on a goroutine that keeps running while virtual time stands still. It must not return.
 	Spinning func()
@@ -49,9 +50,9 @@ type Options struct {
 const (
 	// A goroutine yields at one in yieldOneIn checkpoints, which simulates preemption.
 	yieldOneIn = 16
-	// This many checkpoints in one instant count as a spin. Most seeds have fewer checkpoints in their whole run.
+	// If goroutines pass this many checkpoints while virtual time stands still, they are taken to be in an endless loop.
 	spinCheckpoints = 2_000_000
-	// This many visits to sites without a checkpoint in between count as a spin.
+	// If goroutines pass this many sites without a checkpoint in between, they are taken to be in an endless loop.
 	spinVisits = 100_000_000
 )
 
@@ -80,8 +81,8 @@ type scheduler struct {
 	visits      int       // visits counts the visits to sites since the last checkpoint.
 }
 
-// checkpoint may delay the calling goroutine, and detects spins. The runtime calls it before a goroutine of a process locks or
-// selects. For goroutines outside of any process, the runtime calls it only occasionally, with a nil process.
+// checkpoint may delay the calling goroutine, and detects endless loops. The runtime calls it before a goroutine of a process locks
+// a mutex or runs a select. For goroutines outside of any process, the runtime calls it only occasionally, with a nil process.
 func (s *scheduler) checkpoint(p *Process) {
 	if p == nil {
 		s.checkpointOutside()
@@ -93,8 +94,8 @@ func (s *scheduler) checkpoint(p *Process) {
 	}
 	s.checkpoints++
 	if s.checkpoints >= spinCheckpoints {
-		// gRPC retries in a busy loop until the goroutine that reads a broken connection has returned. If that goroutine is stalled
-		// at a site, the spin is the simulator's doing, so wait for the stall to end.
+		// gRPC retries in a busy loop until the goroutine that reads a broken connection has returned. If the simulator has stalled
+		// that reader at a site, the loop is not a bug, so sleep until the stall ends.
 		left := time.Until(s.StallEnd())
 		if left <= 0 && s.checkpoints == spinCheckpoints {
 			s.Spinning()
@@ -112,9 +113,9 @@ func (s *scheduler) checkpoint(p *Process) {
 	}
 }
 
-// checkpointOutside lets a stall end while gRPC spins in a goroutine outside of any process. Clients start such goroutines during
-// the simulator's own requests. Only a spinning goroutine gets here twice in one instant. After sleeping, the goroutine also
-// yields, because nothing preempts it and it may have woken before the stalled goroutine.
+// checkpointOutside handles a busy loop of gRPC in a goroutine that belongs to no process. Such a loop may be waiting for a stalled
+// goroutine, but keeps virtual time from advancing, so the stall would never end. Two calls at the same virtual time indicate such
+// a loop. The caller then sleeps until the stall ends, and yields so that the stalled goroutine can run.
 func (s *scheduler) checkpointOutside() {
 	if time.Now().Equal(s.outsideAt) {
 		time.Sleep(time.Until(s.StallEnd()))
@@ -125,11 +126,12 @@ func (s *scheduler) checkpointOutside() {
 
 // A Process is a simulated operating system process: a goroutine, and all goroutines that it starts directly or indirectly.
 type Process struct {
-	// AtSite, unless nil, is called on the first [RareVisits] visits to each outcome of a site, and on the visit numbered TrapAt.
+	// AtSite, unless nil, is called when a goroutine of the process passes a site, if the visit is among the first [RareVisits] to
+	// that branch of the site, or has the number in Outcome.TrapAt. The visits of all processes are numbered together.
 	AtSite func(*probe.Site, *probe.Outcome)
-	// AtEachSite, unless nil, is called at every site.
+	// AtEachSite, unless nil, is called whenever a goroutine of the process passes a site.
 	AtEachSite func()
-	// Observer receives the events of the process's server. It is nil if the process runs no server, or has been killed.
+	// Observer, unless nil, is told what the process's server does, such as applying an entry or sending a message.
 	Observer probe.Observer
 
 	pausedUntil time.Time
@@ -141,16 +143,16 @@ func (p *Process) Enter() { runtimeHooks.setProcess(unsafe.Pointer(p)) }
 // Leave takes the calling goroutine out of its process, so that nothing delays it.
 func Leave() { runtimeHooks.setProcess(nil) }
 
-// Pause stops each goroutine of the process at its next checkpoint, until the duration has passed. This freezes the process,
-// because every access to a simulated disk, link or clock passes a checkpoint.
+// Pause stops each goroutine of the process at its next checkpoint, until the duration has passed. To its peers the process appears
+// frozen, because using the simulated disk or network locks a mutex, which is a checkpoint.
 func (p *Process) Pause(duration time.Duration) {
 	if until := time.Now().Add(duration); until.After(p.pausedUntil) {
 		p.pausedUntil = until
 	}
 }
 
-// Resume ends a pause within a second. All goroutines resume at the same time, because gRPC could otherwise spin in the resumed
-// goroutines while it waits for a paused goroutine to return from a broken connection.
+// Resume ends a pause within a second. All goroutines of the process resume at the same virtual time, because gRPC could otherwise
+// loop endlessly in a resumed goroutine, waiting for a goroutine that is still paused.
 func (p *Process) Resume() {
 	if next := nextSecond(); p.pausedUntil.After(next) {
 		p.pausedUntil = next

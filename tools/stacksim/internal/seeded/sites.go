@@ -5,7 +5,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// RareVisits is the number of initial visits to each outcome of a site for which Process.AtSite is called.
+// RareVisits is how many of the first visits to each branch of a site are reported to Process.AtSite. Reporting the first visits
+// lets the simulator inject faults into code that rarely runs.
 const RareVisits = 6
 
 func current() *Process { return (*Process)(runtimeHooks.process()) }
@@ -17,7 +18,8 @@ func LeaveTemporarily() (reenter func()) {
 	return p.Enter
 }
 
-// visit implements [probe.Visit]. It counts the visit, calls the hooks of the current process, and detects spins.
+// visit implements [probe.Visit]. If the calling goroutine belongs to a process, visit counts the visit to the site, calls the
+// process's hooks, and detects endless loops.
 func (s *scheduler) visit(site *probe.Site, outcome int) {
 	p := current()
 	if p == nil {
@@ -49,7 +51,7 @@ func observe(inspect func(probe.Observer)) {
 	}
 }
 
-// Coverage returns, by file, how often each instrumented condition has been false and true in this run.
+// Coverage returns, by file, how often each instrumented condition has been false and true in the goroutines of simulated processes.
 func Coverage() map[string][]result.BranchCounts {
 	guards := map[string][]result.BranchCounts{}
 	for _, site := range probe.Sites {

@@ -22,13 +22,14 @@ import (
 
 const rulesPath = "/access.txt"
 
-// ClientName is the certificate name of the clients that may always read and write all data.
+// ClientName is the certificate name of the ordinary clients, which every version of the access rules lets read and write all keys.
 const ClientName = "client"
 
-// TenantNames are the names of the clients whose permissions change. One name is a prefix of another, to expose inexact matching.
+// TenantNames are the certificate names of the clients whose permissions change. One name is a prefix of another, so that a server
+// that matched names by prefix would be caught.
 var TenantNames = []string{"shop", "shop-2", "billing.example"}
 
-// rulePrefixes are the prefixes from which access rules are drawn. They are nested, and some match only a few of the callers' keys.
+// rulePrefixes are the key prefixes that random access rules use. Some are nested, and some match only a few of the workload's keys.
 var rulePrefixes = []string{"", "a", "a/", "a/", "a/0", "b/", "b/", "b/1", "b//é %", model.LockPrefix, model.LockPrefix}
 
 // A rulesFileSystem serves the access rules from a separate file system, so that faults of the data disk don't affect the rules.
@@ -74,7 +75,8 @@ func (m *Machine) writeRules(text string) {
 	Must(0, errors.Join(file.Close(), m.settings.Rename(file.Name(), rulesPath)))
 }
 
-// rewriteRules overwrites the rules file in place and in two steps, so that a running server may read a half-written file.
+// rewriteRules overwrites the rules file in place and in two steps, so that a running server may read a half-written file. If the
+// server is down or has not loaded any rules yet, the file is replaced atomically instead.
 func (m *Machine) rewriteRules(text string) {
 	if m.Process == nil || !m.Process.HasAccessRules() {
 		m.writeRules(text)
@@ -124,7 +126,8 @@ func (w *World) ChangeAccessRules(ctx context.Context) {
 	}
 }
 
-// TenantTLS returns a TLS configuration that issues a short-lived certificate for each handshake. All expire by holder.Until.
+// TenantTLS returns a TLS configuration that issues a short-lived client certificate for each handshake. No certificate is valid
+// beyond holder.Until.
 func (w *World) TenantTLS(holder *model.Identity) *tls.Config {
 	settings := w.TLS(holder.Names[0])
 	settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -7,7 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// Callbacks names the methods of a custom state machine that a fault can slow down through Machine.SlowCalls.
+// Callbacks names the methods of a custom state machine that a fault can slow down through Machine.SlowCalls. The names "write" and
+// "release" stand for the two functions that Snapshot returns.
 var Callbacks = []string{
 	"Apply", "Query", "Version", "Needs", "SnapshotBytes", "Save", "Load", "Freeze", "Digest", "ExpectBatch",
 	"Snapshot", "write", "release", "Commit", "Record",
@@ -16,7 +17,8 @@ var Callbacks = []string{
 // PanicKey is a key that makes a custom state machine panic when a query asks for it.
 const PanicKey = "panics/"
 
-// enter is called at the start of each callback. It checks that the service is still open, and sleeps if the call is to be slow.
+// enter is called by the state machine's methods that [Callbacks] names. It fails the run if the service has been closed, and
+// sleeps if Machine.SlowCalls has a delay for the method.
 func (m *customMachine) enter(callback string) {
 	host := m.host
 	if m.closed {

@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// An addressBudget tracks how much of its dial and handshake budgets one client has used for one address.
+// An addressBudget tracks one client's dials and handshakes to one address, to check them against the documented rate limits.
 type addressBudget struct {
 	client, address   string
 	dials, handshakes tokenBucket
@@ -26,7 +26,7 @@ func (w *World) BudgetedDialer(dial memnet.Dialer) memnet.Dialer {
 			byAddress[address] = &addressBudget{client: name, address: address}
 		}
 		at := byAddress[address]
-		if at.dials.fullAt > w.Now() { // A dial can't exceed an unused budget, so such a dial does not count as a check.
+		if at.dials.fullAt > w.Now() { // Count a check only if earlier dials have used up part of the limit, so that the check could fail.
 			w.Evaluate(result.DialBudget)
 		}
 		if !at.dials.spend(w.Now(), dialBudget) {
@@ -51,7 +51,7 @@ type clientSocket struct {
 	net.Conn
 	world  *World
 	at     *addressBudget
-	server *Process // server is nil if the other end is a gRPC load balancer or a server of another cluster.
+	server *Process // server is the process at the other end, or nil if that is none of the cluster's servers.
 
 	isCounted, isClosed bool
 	isEndedByServer     bool // The last data came from a server that was shutting down, or ended with a TLS alert.
@@ -66,8 +66,8 @@ func (s *clientSocket) Read(into []byte) (int, error) {
 	return count, err
 }
 
-// endsWithAlert reports whether the last record of some TLS 1.3 data is an alert, which ends the connection. The record is
-// encrypted, but no other record has only two bytes of content.
+// endsWithAlert reports whether some TLS 1.3 data appears to end with an alert record, which closes the connection. Records are
+// encrypted, so an alert is recognized by its length: it has only two bytes of content.
 func endsWithAlert(data []byte) bool {
 	const header, sealedBytes = "\x17\x03\x03\x00\x13", 0x13
 	return len(data) > sealedBytes && bytes.HasSuffix(data[:len(data)-sealedBytes], []byte(header))
@@ -88,7 +88,8 @@ func (s *clientSocket) Write(data []byte) (int, error) {
 	return s.Conn.Write(data)
 }
 
-// Close implements [net.Conn]. If the server or the network ended the connection, its replacement is not charged to the budget.
+// Close implements [net.Conn]. If the server or the network ended the connection, the client is allowed one extra handshake,
+// because the documented rate limit does not count the replacement of such a connection.
 func (s *clientSocket) Close() error {
 	reenter, wasOpen := seeded.LeaveTemporarily(), !s.isClosed
 	s.isClosed = true

@@ -20,7 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// SegmentBytes is the size of each segment file of the log. It is just large enough for the longest command.
+// SegmentBytes is the size of each segment file of the log. It is small, but a segment still holds the longest command.
 const SegmentBytes = 2 << 20
 
 // OperatorName is the name in the certificates of the operator and the servers.
@@ -112,7 +112,7 @@ func (w *World) TLS(name string, hosts ...string) *tls.Config {
 	return &tls.Config{
 		Certificates: []tls.Certificate{Must(tls.X509KeyPair(issued, issued))},
 		RootCAs:      trusted, ClientCAs: trusted, ClientAuth: tls.RequireAndVerifyClientCert,
-		CurvePreferences: []tls.CurveID{tls.CurveP256}, // This curve takes the least CPU time.
+		CurvePreferences: []tls.CurveID{tls.CurveP256}, // P-256 takes less CPU time than the default key exchange.
 	}
 }
 

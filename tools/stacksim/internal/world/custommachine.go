@@ -37,7 +37,8 @@ type batchResult struct {
 	before   uint64 // before is the digest of the state before the command.
 }
 
-// A put whose value starts with LongestResponse gets a response of the maximum size. With TooLongResponse, it gets one byte more.
+// A put whose value starts with LongestResponse gets a response of the maximum allowed size. A put whose value starts with
+// TooLongResponse gets a response that is one byte longer.
 const (
 	LongestResponse = "M"
 	TooLongResponse = "L"
@@ -55,7 +56,8 @@ func padResponse(c *model.Command, response []byte) []byte {
 	return response
 }
 
-// work sleeps for a percentage of StateMachineDelay plus more. The run fails if the server makes another call during that time.
+// work simulates the duration of a call: it sleeps for the given percentage of Machine.StateMachineDelay, plus the duration more.
+// The run fails if calls of work overlap, because the server must not call the state machine concurrently.
 func (m *customMachine) work(percent int, more time.Duration) {
 	m.expectIdle()
 	m.called = true
@@ -69,7 +71,8 @@ func (m *customMachine) expectIdle() {
 	}
 }
 
-// Apply implements [statemachine.Machine]. It overwrites the command afterwards, which the service allows a state machine to do.
+// Apply implements [statemachine.Machine]. It overwrites the command afterwards, to test that the service passes a copy, so that a
+// state machine that wrongly modifies its argument can't corrupt the log.
 func (m *customMachine) Apply(index raft.Index, command []byte) (response []byte) {
 	m.enter("Apply")
 	defer clear(command)
@@ -111,7 +114,8 @@ func (m *customMachine) Query(query []byte) []byte {
 	return m.store.Query(query)
 }
 
-// costOf returns how long a query for a [SlowQueryKey] takes, and counts the query. It returns 0 for all other queries.
+// costOf returns how long a query for a [SlowQueryKey] takes, at most until World.SlowQueriesUntil, and increments
+// World.SlowQueries. For an ordinary query, costOf returns 0.
 func (m *customMachine) costOf(query []byte) time.Duration {
 	_, text, isCostly := bytes.Cut(query, []byte(SlowQueryKey))
 	if isCostly {
@@ -149,8 +153,8 @@ func (m *customMachine) digest() uint64 {
 	return m.storeDigest()
 }
 
-// storeDigest returns 0 while the store holds only one of several unequal copies of the existing data, because servers with
-// different digests would refuse to form a cluster.
+// storeDigest returns the store's digest. If the members begin with unequal copies of existing data, it returns 0 until the first
+// write, because servers with different digests would refuse to form a cluster.
 func (m *customMachine) storeDigest() uint64 {
 	view, _ := probe.ViewOf(m.store).(kv.View)
 	if m.host.world.Plan.Cluster.ExistingData == plan.UnequalCopies && view.Revision() == 1 {

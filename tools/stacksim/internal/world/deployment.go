@@ -57,9 +57,9 @@ func (w *World) Dialer(p *memnet.Process) memnet.Dialer {
 	}
 }
 
-// resolve returns the address that a new connection really reaches. A TCP load balancer only translates addresses, as a Kubernetes
-// Service does, so a connection stays with its server even when that server is no longer ready. If no server is ready, the address
-// is returned unchanged, and the connection is refused.
+// resolve returns the address that a new connection really reaches. A TCP load balancer picks a server once for each connection, as
+// a Kubernetes Service does, so the connection stays with that server even when the server is no longer ready. If the load balancer
+// finds no ready server, resolve returns the address unchanged, and the connection is refused.
 func (w *World) resolve(address string) string {
 	for entry, frontEnd := range frontEnds {
 		switch {
@@ -92,7 +92,8 @@ func (w *World) LastBackend(entry plan.Entry) *Machine { return w.balancers[entr
 // healthCheckTime is the time within which a load balancer notices a failed server, as docs/program/failover.md assumes.
 const healthCheckTime = 2 * time.Second
 
-// balance returns the address of a random ready server, or "" if there is none. A sticky balancer keeps its last choice if it can.
+// balance returns the address of a random ready server, or "" if no server is ready. A sticky load balancer keeps choosing the same
+// server for as long as that server is ready.
 func (w *World) balance(entry plan.Entry) string {
 	ready := slices.DeleteFunc(slices.Clone(w.Machines), func(m *Machine) bool {
 		return m.Process == nil || !m.Process.observer.hasLeader || w.Now()-m.checkedAt >= healthCheckTime
@@ -116,5 +117,5 @@ func (m *Machine) Move() {
 // Hosts returns both IP addresses of the machine.
 func (m *Machine) Hosts() []string { return []string{m.Host, m.otherHost} }
 
-// PeerAddress returns the server's address for peers. The address is not used if the plan has AutoJoin.
+// PeerAddress returns the server's address for peers. If the plan sets AutoJoin, members don't listen on this separate address.
 func (m *Machine) PeerAddress() string { return m.Host + peerPort }

@@ -5,22 +5,18 @@ import (
 	"time"
 )
 
-// A budget is a rate limit: any period may contain burst events, plus one event for each interval in the period.
+// A budget is a rate limit on dials or handshakes: in a period of length t, at most burst + t/interval of them are allowed.
 type budget struct {
 	burst    int
 	interval time.Duration
 }
 
-// These are the rate limits in docs/program/failover.md, for one client and one address. The client has at most three connections
-// to an address: the connection in use, and two spare connections.
+// These are the rate limits that docs/program/failover.md promises, for one Go client and one address.
 var (
-	// handshakeBudget limits the connections that a server accepts. The worst case is frozen servers behind a load balancer: the
-	// client opens six spare connections within about 20 seconds, and redials silent connections after 2, 4, 8 and 16 seconds. That
-	// rate peaks just below the budget, and then falls to less than one handshake in four seconds. A client that dialled every two
-	// seconds would exceed the budget within 40 seconds.
+	// handshakeBudget limits the connections that the client opens and writes to. A client that opened a connection every two
+	// seconds would exceed this limit after about 40 seconds.
 	handshakeBudget = budget{burst: 10, interval: 4 * time.Second}
-	// dialBudget also counts the dials that fail. The connection in use is redialled quickly about ten times, and each spare
-	// connection three times, until their backoff has grown to about a second.
+	// dialBudget limits all connection attempts, including the attempts that fail.
 	dialBudget = budget{burst: 40, interval: 250 * time.Millisecond}
 )
 
@@ -31,10 +27,10 @@ func (b budget) String() string {
 // A tokenBucket enforces a budget. The zero value is a full bucket.
 type tokenBucket struct {
 	fullAt time.Duration
-	free   int // free counts the future events that are exempt from the budget.
+	free   int // free is the number of future calls of spend that take no token.
 }
 
-// spend counts an event, and reports whether the budget allows it.
+// spend takes a token for one dial or handshake, and reports whether the budget allowed it.
 func (t *tokenBucket) spend(now time.Duration, b budget) bool {
 	if t.free > 0 {
 		t.free--
@@ -44,5 +40,5 @@ func (t *tokenBucket) spend(now time.Duration, b budget) bool {
 	return t.fullAt-now <= time.Duration(b.burst)*b.interval
 }
 
-// grant exempts one future event from the budget. Adding a token instead would have no effect on a full bucket.
+// grant makes one future call of spend free of charge. Adding a token instead would have no effect on a full bucket.
 func (t *tokenBucket) grant() { t.free++ }

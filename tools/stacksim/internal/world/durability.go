@@ -58,7 +58,7 @@ func (w *World) ReadLog(disk environment.FileSystem) (stored raft.Stored, entrie
 	if err != nil {
 		return stored, nil, err
 	}
-	defer files.Close() //nolint:errcheck // It is only read.
+	defer files.Close() //nolint:errcheck // The log is only read, so a failed Close loses nothing.
 	log, _, err := wal.Open(wal.Options{SegmentBytes: SegmentBytes, Entries: w.Plan.Cluster.LogEntries}, files, files)
 	if err != nil {
 		return stored, nil, err
@@ -72,7 +72,8 @@ func (w *World) ReadLog(disk environment.FileSystem) (stored raft.Stored, entrie
 	return stored, entries, nil
 }
 
-// checkPromises checks that, after a power cut, the disk still holds everything that the server reported as durable.
+// checkPromises checks that, after a power cut, the disk still holds everything that the server reported as durable. The check is
+// skipped if a fault has deliberately made the data invalid.
 func (m *Machine) checkPromises() {
 	w, p := m.world, m.promised
 	if m.BadData || p == (promises{}) {

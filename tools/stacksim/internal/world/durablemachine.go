@@ -27,8 +27,8 @@ const (
 	databaseFile   = "database"
 )
 
-// A durableMachine is an on-disk state machine, whose database is subject to all faults of the server's disk. To save CPU time, the
-// database file holds only an index into World.databases, where the committed states are kept in memory.
+// A durableMachine is an on-disk state machine. Its database file is on the server's disk, so disk faults affect the file too. To
+// save CPU time, the file holds only an index into World.databases, where the committed states are kept in memory.
 type durableMachine struct {
 	*customMachine
 	files       environment.FileSystem
@@ -71,7 +71,7 @@ func (m *durableMachine) queryCommitted(ctx context.Context, query []byte) []byt
 	store := kv.New(1)
 	m.loadCommitted(store)
 	cost := m.costOf(query)
-	// During a fault, the query takes longer, so that a crash or a shutdown is likely to interrupt it.
+	// During most faults, the query takes longer, so that a crash or a shutdown is likely to interrupt it.
 	if w := m.host.world; w.ActiveFaults > 0 && !w.Quiet && !w.Plan.Has(plan.PersistentSlowness) {
 		cost += rand.N(300 * time.Millisecond)
 	}
@@ -128,7 +128,8 @@ func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
 // A transaction tracks the commands since the last commit: their total size, and how many came after the size limit was reached.
 type transaction struct{ bytes, lateCommands int }
 
-// batchEntries is the maximum number of commands in a batch. A batch is committed as a whole, so it may exceed the size limit.
+// batchEntries is the maximum number of commands in a batch. A batch is committed as a whole, so a transaction may exceed its size
+// limit by this many commands.
 const batchEntries = raft.MaxBatch
 
 // growTransaction fails the run if the server keeps adding commands to a transaction that has reached the size limit, as a real
@@ -154,7 +155,7 @@ func (m *durableMachine) Query(query []byte) []byte {
 func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	m.enter("Snapshot")
 	m.expectCommitted("Snapshot")
-	folder, err := m.files.OpenDirectory(databaseFolder) // Process.exit detects the open directory if release is never called.
+	folder, err := m.files.OpenDirectory(databaseFolder) // If release is never called, Process.exit reports this handle as a leak.
 	state := m.stamped(m.store.Freeze())
 	write = func(to io.Writer) error {
 		var saved bytes.Buffer
@@ -187,7 +188,7 @@ func (m *durableMachine) Restore(from io.Reader) error {
 	if damage != statemachine.Intact {
 		return errors.New(damage.String())
 	}
-	if rand.N(2) == 0 { // Restore may either keep or discard the records, so both cases are tested.
+	if rand.N(2) == 0 { // Restore is allowed to keep or to discard the records that Commit stored, so test both cases.
 		clear(m.records)
 	}
 	return m.write()

@@ -19,7 +19,8 @@ import (
 const (
 	// existingKey holds the data that predates the cluster. No caller changes this key, so its value shows whose copy a server has.
 	existingKey = "existing"
-	// existingBytes is too large for a server to mistake the data for an empty database, and fills several of the smallest chunks.
+	// existingBytes is the size of the existing data. It is large enough that a server doesn't take the data for an empty database,
+	// and that a snapshot of the data is sent in several chunks if the plan uses the smallest chunk size.
 	existingBytes = 8 << 10
 )
 
@@ -73,8 +74,9 @@ func copyIn(keys model.Page) string {
 	return keys.Items[at].Value
 }
 
-// noteStateInUse sets the model's initial state to the copy of the first server that applies an entry, loads a snapshot or is
-// ready. The cluster may choose any member's copy of the existing data, but from then on all servers must have that copy.
+// noteStateInUse is called when a server applies an entry, loads a snapshot or becomes ready. If the members began with unequal
+// copies of the existing data, the cluster may choose any member's copy. The first call therefore makes the calling server's copy
+// the model's initial state, which all other servers must then match.
 func (p *Process) noteStateInUse() {
 	w := p.machine.world
 	if !w.isCopyUndecided || w.Model.Generation() != w.copiedFor {
@@ -90,8 +92,8 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
-// noteLink sets a peer's metPeerAt if the log line says that this process has connected to the peer. Only the dialling side
-// introduces itself, so only the peer learns about the other's copy of the existing data.
+// noteLink looks in a log line for the message that this server has connected to a peer, and then sets that peer's metPeerAt. Only
+// the server that dials describes its own data, so only the peer can find out that their copies of the existing data differ.
 func (p *Process) noteLink(line []byte) {
 	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
 	if !isLink {
@@ -105,8 +107,8 @@ func (p *Process) noteLink(line []byte) {
 	}
 }
 
-// ShowsUncomparedCopy reports whether a stale read returned the existing data of a member that no peer had contacted when the read
-// began. Such a member can't know that the copies differ.
+// ShowsUncomparedCopy reports whether a stale read without a staleness bound returned the existing data of a member that no peer
+// had contacted when the read began. Such a member can't know that the other members have different data, so the read is allowed.
 func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
 		return false

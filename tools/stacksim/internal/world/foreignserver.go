@@ -18,7 +18,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// foreignAddress is the address of another cluster's server. With [plan.Foreign], a client that dials a member ends up there.
+// foreignAddress is the address of another cluster's server. With [plan.Foreign], a Go client behind a tunnel or a load balancer
+// reaches this address when it dials a member directly.
 var foreignAddress = memhosts.Address(210)
 
 // ClientDialer returns the dialer of a Go client that is configured with the given addresses. A client behind a tunnel or a load
@@ -56,7 +57,7 @@ func (w *World) StartForeignServer() (stop func()) {
 		options = append(options, grpc.Creds(credentials.NewTLS(settings)))
 	}
 	foreign := grpc.NewServer(options...)
-	go foreign.Serve(w.Network.Listen(foreignAddress)) //nolint:errcheck // It ends only with Stop.
+	go foreign.Serve(w.Network.Listen(foreignAddress)) //nolint:errcheck // Serve returns only after Stop.
 	return foreign.Stop
 }
 

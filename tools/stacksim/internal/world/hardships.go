@@ -8,12 +8,13 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// This file determines when the manual promises that clients are served. The answer depends on the injected faults, and not on how
-// the servers behave, because a cluster that stalls through a bug would otherwise be excused for stalling.
+// This file determines when the manual promises that clients are served despite hardships, which are faults that last until the
+// simulator repairs them. The answer depends mainly on the injected faults, and not on whether the servers make progress, because a
+// cluster that stalls through a bug would otherwise be excused for stalling.
 
 // MachineHardships records the persistent faults of one machine. The fields are counters, because hardships may overlap.
 type MachineHardships struct {
-	// Outages counts the hardships that keep the server from counting towards a quorum.
+	// Outages counts the persistent faults that keep the server from being part of a quorum, such as being down or frozen.
 	Outages int
 	// Partitions counts the network partitions between this server and one other server.
 	Partitions int
@@ -32,9 +33,11 @@ type MachineHardships struct {
 
 // ClusterHardships records the persistent faults of the whole cluster, from which the deadlines for serving clients follow.
 type ClusterHardships struct {
-	// HasHardships says that one of the faults in World.ActiveFaults consists of hardships, during which the cluster must keep serving.
+	// HasHardships says that one of the faults that World.ActiveFaults counts is a group of persistent faults (hardships). Unlike
+	// other faults, hardships don't excuse a cluster that has a quorum from serving its clients.
 	HasHardships bool
-	// FailoverAllowance is the sum of the failover times that the manual allows for the hardships that have not been repaired.
+	// FailoverAllowance is how long clients may go unserved because of the current persistent faults. It is a sum, because
+	// docs/program/failover.md adds up the failover times of faults that overlap.
 	FailoverAllowance time.Duration
 
 	hardshipChangedAt  time.Duration
@@ -60,7 +63,7 @@ func (m *Machine) CanServe(client string) bool {
 	return m.countsForQuorum() && m.Partitions == 0 && m.ClosedClientPort == 0 && !slices.Contains(m.Unreachable, client)
 }
 
-// HasQuorum reports whether a majority of the members are running voters that no hardship has put out of service.
+// HasQuorum reports whether a majority of the members are running voters that no persistent fault has put out of service.
 func (w *World) HasQuorum() bool {
 	members := w.Members()
 	return 2*len(slices.DeleteFunc(slices.Clone(members), (*Machine).countsForQuorum)) < len(members)
@@ -74,18 +77,20 @@ func (w *World) IsLeaderPortClosed() bool {
 	})
 }
 
-// NoteHardshipChange records that a hardship has just begun or ended, and adds cost to FailoverAllowance. The cost of a
-// repair is negative.
+// NoteHardshipChange records that the set of persistent faults has just changed. cost is the failover time that the change adds to
+// FailoverAllowance, and is negative if a repair takes that time back.
 func (w *World) NoteHardshipChange(cost time.Duration) {
 	w.hardshipChangedAt = w.Now()
 	w.RestartAwaitTimeout()
 	w.FailoverAllowance += cost
 }
 
-// RestartAwaitTimeout restarts the timeout of [World.Await], because hardships are still in effect.
+// RestartAwaitTimeout restarts the timeout of all pending calls of [World.Await]. It is called while persistent faults are in
+// effect, because the awaited condition may not come true before those faults are repaired.
 func (w *World) RestartAwaitTimeout() { w.timeoutRestartedAt = w.Now() }
 
-// updateFaultTimes updates the times of the last transient fault, loss of quorum and health checks. It is called several times a second.
+// updateFaultTimes records the current time as the last time of a transient fault, of a missing quorum, and of a passed health
+// check of each member, wherever that applies now. [World.MonitorAvailability] calls it ten times a second.
 func (w *World) updateFaultTimes() {
 	now, transientFaults := w.Now(), w.ActiveFaults
 	if w.HasHardships {
@@ -129,7 +134,7 @@ func (w *World) FailoverStart() time.Duration {
 // LastTransientFault returns the last time at which a transient fault, that is, any fault other than a hardship, was active.
 func (w *World) LastTransientFault() time.Duration { return w.transientFaultAt }
 
-// HasSlowDisks reports whether a hardship delays the syncs of a member.
+// HasSlowDisks reports whether a fault adds a fixed delay (Machine.SyncDelay) to the syncs of some member's disk.
 func (w *World) HasSlowDisks() bool {
 	return slices.ContainsFunc(w.Members(), func(m *Machine) bool { return m.SyncDelay > 0 })
 }

@@ -81,8 +81,8 @@ func (w *World) AwaitHealth() {
 	})
 }
 
-// CheckMembers returns an error unless the status shows a leader, and a settled configuration of the expected size in which this
-// machine's server is a voter.
+// CheckMembers returns an error unless the status shows a leader, and a committed configuration that is not joint, has as many
+// members as [World.Members], and has this machine's server as a voter.
 func (m *Machine) CheckMembers(now *server.Status) error {
 	isSelf := func(member server.MemberStatus) bool { return member.Voter && member.Member == now.Identity.Self }
 	switch {

@@ -54,7 +54,7 @@ type Machine struct {
 	// StateMachineDelay is how long a custom state machine takes to save or load its state, and to execute an occasional slow query.
 	// Commands and other queries take 1% of StateMachineDelay.
 	StateMachineDelay time.Duration
-	// ApplyDelay is added to each command of a custom state machine.
+	// ApplyDelay is extra time that a custom state machine takes to apply each command.
 	ApplyDelay time.Duration
 	// SlowCalls maps a method of a custom state machine (see [Callbacks]) to a delay for the next call of that method.
 	SlowCalls map[string]time.Duration
@@ -73,7 +73,7 @@ type Machine struct {
 	otherHost string // otherHost is the IP address that the machine gets when it moves.
 
 	tls              *tls.Config
-	settings         environment.FileSystem // settings holds the access rules, and is nil if the plan has no rules.
+	settings         environment.FileSystem // settings is the file system of the access rules, or nil if there are none.
 	disk             int                    // disk identifies the disk, and changes with each wipe.
 	promised         promises
 	metPeerAt        time.Duration // metPeerAt is when a peer first connected to the current process, or 0.
@@ -157,7 +157,7 @@ func (m *Machine) Decommission() {
 	m.Wipe()
 }
 
-// Wipe kills the server, and empties its disk.
+// Wipe kills the server and empties its disk. The server then restarts, unless the machine is a spare or a fault keeps it down.
 func (m *Machine) Wipe() {
 	defer m.Kill()()
 	m.world.Logf(m.Name, "DISK WIPED")

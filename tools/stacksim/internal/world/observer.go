@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// ElectionsWon is the name under which a result counts the elections that a server has won.
+// ElectionsWon is the name of the counter in Result.Events that counts the elections won by any server.
 const ElectionsWon = "elections won"
 
 // An observer reports the actions of one server process to the model. It implements [probe.Observer].
@@ -34,7 +34,7 @@ type observer struct {
 	kept             keptView
 }
 
-// PageOf returns a page with all keys of a view of the store.
+// PageOf converts a view of the key-value store into a [model.Page] with all its keys, for comparison with the model.
 func PageOf(view kv.View) model.Page {
 	page := model.Page{Revision: view.Revision(), Items: make([]model.Item, 0, view.Items())}
 	for item := range view.Range("", "") {
@@ -57,7 +57,8 @@ func keysOf(store any, needed bool) *model.Page {
 // A sessionTable is the part of the service's session table that the observer needs for a checksum.
 type sessionTable interface{ AppendTable(to []byte) []byte }
 
-// position describes a server for the model without reading its state, which is enough before an entry is applied.
+// position returns a server's cluster, applied index and versions, for the model to check. It omits the keys and checksums, which
+// the model does not need before an entry is applied.
 func (o *observer) position(r *probe.Replica) *model.Replica {
 	return &model.Replica{
 		Name: o.process.machine.Name, Cluster: r.Cluster, Index: uint64(r.Applied),
@@ -65,7 +66,8 @@ func (o *observer) position(r *probe.Replica) *model.Replica {
 	}
 }
 
-// replica describes a server for the model, with checksums and possibly the keys. After a load, the keys are never skipped by sampling.
+// replica returns the result of position, plus checksums of the server's internal state and possibly its keys. To save CPU time,
+// the keys of a large store are included only in a random sample of the calls, unless the server has just loaded its state.
 func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	p, replica := o.process, o.position(r)
 	hosted, _ := r.Machine.(*hosting.Descriptor)

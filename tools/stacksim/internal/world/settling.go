@@ -13,8 +13,8 @@ func (w *World) AllowDelays(duration time.Duration) {
 	w.delaysAllowedUntil = max(w.delaysAllowedUntil, w.Now()+duration)
 }
 
-// noteCalm is called periodically, with whether the leader has served without a fault since the last call. Once the cluster has
-// been healthy for settlingTime, noteCalm checks that no server reports a symptom.
+// noteCalm is called periodically. hasServed says whether the leader has been applying its log, without a fault, since the last
+// call. Once the cluster has been healthy for settlingTime, noteCalm checks that no server starts to report failing tasks.
 func (w *World) noteCalm(hasServed bool) {
 	isAway := func(m *Machine) bool {
 		return m.Process == nil || m.Process.isStopping || !m.Process.observer.hasLeader

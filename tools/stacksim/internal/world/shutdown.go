@@ -15,7 +15,8 @@ import (
 // lingerTime is how long ShutDown waits before it looks for leaks, because net/http closes some connections only after a delay.
 const lingerTime = time.Minute
 
-// silentConnectionTime is how long a client whose machine is gone stays in a lock's queue (docs/reference/limits.md#clients).
+// silentConnectionTime is how long a server may take to close a silent connection (docs/reference/limits.md#clients). Until then, a
+// client whose machine is gone may stay in a lock's queue.
 const silentConnectionTime = 150 * time.Second
 
 func (m *Machine) hasWaiters() bool {
@@ -50,7 +51,8 @@ func (w *World) Connect(host string) *memnet.Process {
 	return p
 }
 
-// ShutDown stops all servers, and checks that no goroutine or connection has leaked. The caller must be the simulator's only goroutine.
+// ShutDown stops all servers, and checks that no goroutine or connection has leaked. The simulator must stop its own goroutines
+// first, because any goroutine other than the caller counts as a leak.
 func (w *World) ShutDown() {
 	w.Result.Simulated, w.ending = w.Now(), true
 	for _, m := range w.Members() {

@@ -11,7 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// A StateMachine is one of the variants of the custom state machine. All variants behave like the key-value store, so one model fits all.
+// A StateMachine is a custom state machine of one of the kinds in [plan.MachineKind]. Each kind behaves like the key-value store,
+// so the same model can check them all.
 type StateMachine struct {
 	Machine statemachine.Machine
 	// Keys returns all keys of the state machine. If needed is false, Keys may return nil to save CPU time.

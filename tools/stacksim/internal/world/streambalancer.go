@@ -54,7 +54,7 @@ func (w *World) StartStreamBalancers() (stop func()) {
 			grpc.UnknownServiceHandler(func(_ any, caller grpc.ServerStream) error {
 				return relay(caller, backends[w.balance(entry)])
 			}))
-		go proxy.Serve(w.Network.Listen(streamBalancerAddress(entry))) //nolint:errcheck // It ends only with Stop.
+		go proxy.Serve(w.Network.Listen(streamBalancerAddress(entry))) //nolint:errcheck // Serve returns only after Stop.
 		proxies = append(proxies, proxy)
 	}
 	return func() {
@@ -62,7 +62,7 @@ func (w *World) StartStreamBalancers() (stop func()) {
 			proxy.Stop()
 		}
 		for _, backend := range backends {
-			_ = backend.Close() // ShutDown checks that no connection stays open.
+			_ = backend.Close() // The error is ignored, because World.ShutDown detects connections that stay open.
 		}
 	}
 }
@@ -76,7 +76,8 @@ func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 	sent, _ := metadata.FromIncomingContext(caller.Context())
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(caller.Context(), sent))
 	defer cancel()
-	// Like HAProxy, the balancer sends data to the client even if the server is silent, so the connection looks alive.
+	// Like HAProxy, the load balancer sends data (here, the response headers) even if the server is silent, so the client can't
+	// detect a frozen server by the silence of its connection.
 	time.Sleep(time.Millisecond)
 	_ = caller.SendHeader(nil) // If the caller is gone, its context ends the stream anyway.
 	stream, err := to.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method)

@@ -31,8 +31,10 @@ func (m *Machine) ReportsProblem(kind *problems.Kind) bool {
 	return slices.ContainsFunc(m.listedProblems(), func(p problems.Problem) bool { return p.Kind == kind })
 }
 
-// expectNoSymptoms is called while there is no fault. No server may start to report a symptom then, and earlier symptoms must clear
-// within a minute. The check is not counted as an evaluation, because it nearly always sees servers that have never failed.
+// expectNoSymptoms is called while there is no fault. It fails the run if a server reports a problem from the list symptoms that
+// began more than settlingTime after the last fault, or that is still reported a minute after that. Problems that the workload
+// causes by reaching a limit are allowed. The function does not call [World.Evaluate], because these frequent checks nearly always
+// see healthy servers, and would inflate the count of meaningful checks.
 func (w *World) expectNoSymptoms() {
 	calmFor := min(w.Now()-w.delaysAllowedUntil, time.Since(w.failuresAllowedUntil))
 	for _, m := range w.Members() {

@@ -16,7 +16,7 @@ type typedState struct {
 	Items    map[string]*model.Item
 }
 
-// A TypedCommand wraps an encoded command of the key-value store. Only version 2 of the state machine knows the field Transaction.
+// A TypedCommand wraps an encoded command of the key-value store. Version 1 of the state machine does not know the field Transaction.
 type TypedCommand struct {
 	Write       []byte `json:",omitzero"`
 	Transaction []byte `json:",omitzero"`

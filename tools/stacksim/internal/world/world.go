@@ -1,13 +1,13 @@
 // Package world simulates the machines of a run. Each machine has a disk, a clock, a network address, and a real service that is
 // restarted after it fails. The package also keeps the run's log, hash and result.
 //
-// A hardship is a persistent fault, which lasts until the simulator repairs it, and under which a majority must keep serving. All
-// other faults are transient. A site is an injection point in the product's code, at which a goroutine can be stalled.
+// A hardship is a persistent fault, such as a server that stays down, which lasts until the simulator repairs it. All other faults
+// are called transient. A site is an injection point in the product's code, at which a goroutine can be stalled.
 //
 // Invariants:
 //
 //   - All code runs within seeded.Run, and therefore needs no locks.
-//   - Nothing touches a real file or socket. All IP addresses are from ranges that are reserved for documentation.
+//   - The servers and clients use no real file or socket, because their disks and the network are simulated in memory.
 //   - From the instant at which a process is killed, whatever it sends, writes or logs is discarded.
 //   - Printing the log does not change a run, because the log is always written and hashed.
 package world
@@ -43,24 +43,27 @@ type World struct {
 	Network *memnet.Network
 	Model   *model.Model
 	Result  result.Result
-	// Machines has one machine for each initial member, followed by one spare machine.
+	// Machines has one machine for each initial member, followed by one machine that starts as a spare.
 	Machines []*Machine
 	// Cluster is the ID of the current cluster, or 0 while that cluster is still being created.
 	Cluster uint64
 	// AtMilestone is called when a server reaches a milestone, such as winning an election. It must not block.
 	AtMilestone func(*Machine, plan.Milestone)
-	// AtSite is called at the sites where a stall or a fault may begin. The machine is nil in a client's or an operator's process.
+	// AtSite is called at injection points in the product's code, and may stall the calling goroutine or start a fault. The machine
+	// is nil in a client's or an operator's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
-	// StallEnd is the time by which every goroutine that is stalled at a site will have resumed.
+	// StallEnd is the time at which the last long stall of a goroutine at an injection point ends.
 	StallEnd time.Time
-	// ActiveFaults counts the faults that have begun and not yet ended.
+	// ActiveFaults counts the faults in progress. It is reset to 0 for the duration of a test of a fault-free cluster.
 	ActiveFaults int
 	// NoAccessRulesUntil is the last time at which a new server ran without access rules, and so showed its status to any client.
+	// It is math.MaxInt64 while such a server may be running.
 	NoAccessRulesUntil time.Duration
-	// Quiet is set while requests must be served promptly, and disables random delays. Stalled is the total time of stalls at sites.
+	// Quiet is set while requests must be served promptly, and disables the random delays of goroutines. Stalled is the total
+	// duration of the short stalls at injection points, which the checks of promptness subtract from the elapsed time.
 	Quiet   bool
 	Stalled time.Duration
-	// ForeignServerUntil is the last time at which a server of another cluster ran at a member's address.
+	// ForeignServerUntil is the last time at which a server of another cluster ran at a member's address, or math.MaxInt64 while it runs.
 	ForeignServerUntil time.Duration
 	// SlowQueriesUntil is the time after which custom state machines no longer spend time on slow queries (see [SlowQueryKey]).
 	SlowQueriesUntil time.Time
@@ -77,9 +80,9 @@ type World struct {
 	end                  func(*result.Result)
 	authority            *certificate.Authority // authority is the CA, or nil if the plan uses no certificates.
 	mustClose            []*memnet.Process
-	wipes                int  // wipes counts the disk wipes, and so gives each wiped disk a new number.
+	wipes                int  // wipes counts the disk wipes, and provides the new Machine.disk of a wiped disk.
 	isCopyUndecided      bool // It is not yet known which member's existing data becomes the initial state.
-	copiedFor            int  // copiedFor is the generation of the last cluster that was given existing data.
+	copiedFor            int  // copiedFor is the Model.Generation at the last call of CopyExistingData.
 	ending               bool // ending is set once the final shutdown has begun.
 }
 
@@ -141,7 +144,7 @@ func latency(usual time.Duration) time.Duration {
 // Now returns the time since the run began.
 func (w *World) Now() time.Duration { return time.Since(w.begun) }
 
-// Addresses returns the client addresses of the initial members. Clients are configured with these addresses.
+// Addresses returns the addresses at which the machines of the initial members serve clients.
 func (w *World) Addresses() (addresses []string) {
 	for _, m := range w.Machines[:w.Plan.Cluster.Servers] {
 		addresses = append(addresses, m.Address())
@@ -166,7 +169,8 @@ func (w *World) Fail(rule result.Rule, format string, values ...any) {
 	w.End()
 }
 
-// Evaluate counts a check of each invariant. Call it only where the check could fail.
+// Evaluate records that the given invariants are being checked, so that the summary can list invariants that no seed has checked.
+// Call Evaluate only where the check could fail.
 func (w *World) Evaluate(rules ...result.Rule) {
 	for _, rule := range rules {
 		w.Result.Evaluations[string(rule)]++
@@ -181,7 +185,7 @@ func (w *World) Invariant(holds bool, statement string) {
 	}
 }
 
-// Exempt counts the use of an exemption.
+// Exempt records that an invariant was not enforced, because the given documented exception applied.
 func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(exemption)]++ }
 
 // End completes the result, and passes it to the function that was given to [New]. It does not return.
@@ -192,7 +196,7 @@ func (w *World) End() {
 	w.end(r)
 }
 
-// RecoveryTime is the time within which every liveness requirement must be met after the last fault.
+// RecoveryTime is how long [World.Await] waits, after the last fault, for a condition such as a healthy cluster.
 const RecoveryTime = 45 * time.Second
 
 // AllowFailures records that a fault will last for the given duration, during which no request has to succeed.
