@@ -67,7 +67,8 @@ resource "aws_iam_role_policy" "backups" {
   })
 }
 
-# The CronJob of the chart value backup.schedule can upload backups, but can neither read nor delete them.
+# This policy is for the CronJob that the chart value backup.schedule creates. That job can upload backups, but can
+# neither read nor delete them.
 resource "aws_iam_role_policy" "carrier" {
   role = aws_iam_role.of["carrier"].name
   policy = jsonencode({

@@ -111,7 +111,8 @@ data:
     plaintext: true
     election-timeout: "500ms"
     log-format: "json"
-  # The connection context, which lets driftless commands in the chart's pods reach this cluster without flags.
+  # The client configuration (see 'driftless context'), with which commands in the chart's pods reach this cluster
+  # without flags.
   context: cluster
   cluster.json: |
     {"servers":["driftless-1.driftless-peers.default.svc.cluster.local:7400","driftless-2.driftless-peers.default.svc.cluster.local:7400","driftless-3.driftless-peers.default.svc.cluster.local:7400"]}
@@ -237,8 +238,8 @@ spec:
   replicas: 1
   progressDeadlineSeconds: 3600
   # The strategy Recreate would wait forever for a pod on a lost node. maxUnavailable must be 0, because Helm 3 waits
-  # only for replicas minus maxUnavailable pods. The old controller then runs until the new controller is ready, but
-  # replaces no more servers.
+  # only for replicas minus maxUnavailable pods. During an upgrade, the old controller therefore runs until the new
+  # controller is ready, but replaces no more servers.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
@@ -281,8 +282,8 @@ spec:
             - {name: settings, mountPath: /etc/driftless, readOnly: true}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
-            # This value restarts the controller after each change, so that the old pod's readiness is not mistaken for
-            # the end of the new rollout.
+            # ROLLOUT identifies the chart's version and values. A change of it replaces the controller's pod, so that
+            # the old pod's readiness is not mistaken for the end of the new rollout.
             - {name: ROLLOUT, value: "ad51c075c0336df3-0.14.0-dev"}
           args: [cluster, rollout, driftless]
           readinessProbe:
@@ -312,8 +313,8 @@ metadata:
   annotations:
     driftless/rollout: "ad51c075c0336df3-0.14.0-dev"
     driftless/keep-first: "0"
-    # A controller of 0.7 would evict the same pod again and again under this strategy. That controller expects a number
-    # here, so it logs this text as an error and waits instead.
+    # This text stops the rollout controller of Driftless 0.7, which would evict the same pod again and again under
+    # RollingUpdate. That controller expects a number here, so it logs the text as an error and waits instead.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
 spec:
   replicas: 3
@@ -322,8 +323,8 @@ spec:
   ordinals: {start: 1}
   # The pods must start in parallel, because no server becomes ready until a majority is running.
   podManagementPolicy: Parallel
-  # With the built-in rolling update, this gives clients time to reconnect to a restarted server before the next server
-  # stops.
+  # With the built-in rolling update of Kubernetes 1.34 or later, this delay gives clients time to reconnect to a
+  # restarted server before the next server stops.
   minReadySeconds: 6
   # The built-in rolling update could stop a server while another server is down, so it is disabled here, and the
   # rollout controller replaces the pods instead.
@@ -411,8 +412,8 @@ spec:
             - name: MEMORY
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}
             - {name: GOMEMLIMIT, value: $(MEMORY)000000}
-          # Keep serving for a moment, because the Service routes clients here until all nodes have learned that the pod
-          # is terminating.
+          # Keep serving for three seconds before shutting down, because the Service routes clients here until all
+          # nodes have learned that the pod is terminating.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           ports:
             - {name: clients, containerPort: 7400}
@@ -455,9 +456,9 @@ spec:
 
 ---
 # Source: driftless/templates/bootstrap.yaml
-# This job bootstraps the cluster. It is safe to restart its pod or to create the job again, because the job leaves an
-# existing cluster alone. A job is immutable, so if it has not succeeded, an upgrade replaces it with a new job that
-# continues the same bootstrap. Once a job has succeeded, upgrades create no further job.
+# This job bootstraps the cluster. If the job runs again, it leaves an existing cluster alone, but creates an empty
+# cluster if all servers have lost their volumes. If the job has not succeeded and no server is ready, a Helm upgrade
+# creates a new job that continues the same bootstrap, because a job can't be modified.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,5 +1,5 @@
-// Package bank is an example state machine that holds accounts and transfers money between them. Its test runs it
-// under all of the simulator's faults. See docs/embed/testing-your-machine.md for how to write such a test.
+// Package bank is an example state machine that holds accounts and transfers money between them. Its tests run it in
+// the simulator, which injects faults. See docs/embed/testing-your-machine.md for how to write such a test.
 //
 // Commands, queries and their results are plain text. Here are a command and a query, each with its possible
 // results:
@@ -22,7 +22,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The responses to commands and to failed queries.
+// These are responses of [Bank.Apply] and [Bank.Query]. Apply has one more response, "too much money", for a transfer
+// that would overflow the receiver's balance.
 const (
 	Done          = "done"
 	NoSuchAccount = "no such account"

@@ -5,8 +5,8 @@
 //
 //	embedded/tinygo/build -o board.elf -board lm3s6965evb ./examples/board
 //
-// The example uses SysTick as its clock, which every Cortex-M has. Its serial line is UART 0 of an LM3S6965, so on
-// another board, replace that part with TinyGo's machine.Serial.
+// The example uses SysTick as its clock, which almost every Cortex-M has. The serial line is UART 0 of an LM3S6965, so
+// on another board, replace the UART code with TinyGo's machine.Serial.
 package main
 
 import (

@@ -32,12 +32,13 @@ func RunJobOnce(ctx context.Context, c *client.Client, name, period string, job 
 }
 
 // RunOnce is [RunJobOnce] for a cluster that has only one job. All callers share the keys "cron/lock" and "cron/done",
-// so a second job with the same period would be skipped. RunOnce remembers earlier periods for 12 hours, which lets a
-// label such as "12:00" or "monday" be used again on a later day.
+// so a second job with the same period would be skipped. RunOnce remembers the last completed period permanently, and
+// forgets it 12 hours after a different period has completed. Labels that alternate, such as "monday" and "tuesday", can
+// therefore be reused, but a job that always passes the same label runs only once.
 //
-// RunOnce can run beside the shell recipe in docs/program/recipes.md, and beside older copies of RunOnce, which use
-// only those two keys. However, such callers store and check only the last completed period. While they take part, a
-// machine that asks for an earlier period can therefore still repeat it.
+// RunOnce can share a job with the shell recipe in docs/program/recipes.md, and with older versions of RunOnce. However,
+// that recipe and those versions store and check only the last completed period, in "cron/done". As long as any machine
+// uses them, an earlier period can therefore run a second time.
 func RunOnce(ctx context.Context, c *client.Client, period string, job func(context.Context) error) error {
 	return runOnce(ctx, c, cronKeys{prefix: "cron/", retention: 12 * time.Hour}, period, job)
 }
@@ -45,7 +46,7 @@ func RunOnce(ctx context.Context, c *client.Client, period string, job func(cont
 // cronKeys names the keys of one job.
 type cronKeys struct {
 	prefix    string
-	retention time.Duration // the TTL of each period's key
+	retention time.Duration // how long a completed period is remembered: the TTL of the key that done returns
 }
 
 // lock returns the name of the lock that a machine holds while it runs the job.
@@ -84,7 +85,8 @@ func runOnce(ctx context.Context, c *client.Client, keys cronKeys, period string
 		{Key: keys.done(period), TTL: keys.retention},
 	}
 	if found && previous != period {
-		// The previous period's own key may have expired, or may never have been written by a shell script.
+		// Mark the previous period as done again, because it is about to be overwritten in the key keys.last(). Its
+		// own key may have expired, and the shell recipe does not write such a key at all.
 		changes = append(changes, client.Change{Key: keys.done(previous), TTL: keys.retention})
 	}
 	// A finished job is recorded even if ctx is done by now, because another machine would otherwise repeat the job.

@@ -10,7 +10,7 @@ import (
 // A counter is the replicated state machine: any command adds one.
 type counter struct {
 	value  uint64
-	result [8]byte // Query reuses this buffer, because a result must stay valid only until the next call.
+	result [8]byte // Query reuses this buffer, because a result needs to be valid only until the next call.
 }
 
 // Apply implements [statemachine.Machine].

@@ -43,7 +43,7 @@ const (
 // options holds the values of the command-line flags.
 type options struct {
 	id        uint
-	clusterID uint64 // It is 0 unless this start bootstraps the cluster.
+	clusterID uint64 // the value of -bootstrap, or 0 if this start does not bootstrap the cluster
 	directory string
 }
 
@@ -148,7 +148,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	case http.MethodGet, http.MethodHead:
 		err = h.server.Read(r.Context(), raft.Linearizable, func() { value = h.machine.value })
-	default: // If a PUT returned the value, the client would believe that its request had counted.
+	default: // Reject other methods, so that a client does not believe that its PUT has incremented the counter.
 		w.Header().Set("Allow", "GET, HEAD, POST")
 		http.Error(w, "use POST to count and GET to read, not "+r.Method, http.StatusMethodNotAllowed)
 		return

@@ -55,5 +55,5 @@ require (
 	gopkg.in/ini.v1 v1.67.3 // indirect
 )
 
-// In a copy of this example, remove this line, and require a release.
+// In a copy of this example, point this directive at your clone of Driftless, or remove it and require a release.
 replace github.com/driftless-raft/driftless => ../..

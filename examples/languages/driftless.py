@@ -24,7 +24,7 @@ class Refused(Exception):
 
 
 def decode(line: bytes, status: int = 200) -> Any:
-    """Return a response with its value as bytes. Raise OSError if another attempt may help."""
+    """Parse a JSON response, and convert its value to bytes. An error raises OSError if a retry may help."""
     if status == 200 and not line.endswith(b"\n"):
         raise ConnectionError("the response was cut short")
     try:
@@ -81,7 +81,8 @@ class Client:
                 self._fail_over(error, since, self.timeout)
 
     def put(self, key: str, value: bytes, **condition: int) -> int:
-        if len(value) > 1 << 20:  # A server would hang up during the upload, which looks like a reason to retry.
+        # Check the size here, because a server would close the connection during the upload, which would be retried.
+        if len(value) > 1 << 20:
             raise Refused({"reason": "VALUE_TOO_LONG", "message": f"the value has {len(value)} bytes, over 1 MiB"})
         return int(self.change("PUT", "/v1/keys/" + quote(key, safe=""), value, **condition)["revision"])
 
@@ -91,7 +92,7 @@ class Client:
         return self._call(method, path, body, session=self.session, sequence=self.sequence, **query)
 
     def watch(self, prefix: str, after: int, timeout: float = math.inf) -> Iterator[Any]:
-        """Yield the changes after the revision of a list. By default, a watch resumes after an outage of any length."""
+        """Yield the changes under a prefix after a revision. By default, the watch resumes after any outage."""
         since = time.monotonic()
         while True:
             try:
@@ -118,7 +119,8 @@ class Client:
         self.connection.request(method, f"{path}?{urlencode(query | self.cluster)}", body)
         response = self.connection.getresponse()
         if number := response.getheader("Driftless-Cluster"):
-            self.cluster.setdefault("cluster", number)  # Our revisions would mean nothing to another cluster.
+            # Later requests carry this cluster ID, so that a different cluster, with other revisions, rejects them.
+            self.cluster.setdefault("cluster", number)
         return response
 
     def _fail_over(self, error: Exception, since: float, timeout: float) -> None:
@@ -135,5 +137,5 @@ class Client:
         for name in (self.ca, self.certificate):
             Path(name).stat()  # Unlike the ssl module, this reports which file is missing.
         tls = ssl.create_default_context(cafile=self.ca)
-        tls.load_cert_chain(self.certificate)  # The file may have been rotated.
+        tls.load_cert_chain(self.certificate)  # Read it for each connection, because it may have been rotated.
         return HTTPSConnection(next(self.servers), timeout=12, context=tls)

@@ -12,7 +12,7 @@ import (
 // board replaces the Pico on a computer, so that go test can run the program.
 var board fakeBoard
 
-// run starts the program as a single-node cluster in virtual time, and returns once the node has elected itself.
+// run starts the program as a single-node cluster, and lets three seconds of virtual time pass for the election.
 func run(p *application.Program) {
 	self := raft.Member{ID: 1, Incarnation: 1}
 	application.StartProgram(&application.Board{

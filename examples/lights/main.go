@@ -32,8 +32,8 @@ var (
 
 func main() { run(&program) }
 
-// countPress applies a command, which holds the number of a press. Only the next number counts, so a command that
-// arrives twice does not toggle the lights twice.
+// countPress applies a command, which holds the number of a press. It ignores every number but the next, so
+// that a command that arrives twice does not toggle the lights twice.
 func countPress(command []byte) {
 	if len(command) == 1 && command[0] == nextPress() {
 		presses[0]++
@@ -54,8 +54,8 @@ func task(now raft.Instant) raft.Instant {
 // A lightSwitch is the state of this board's button. It is not replicated.
 type lightSwitch struct {
 	wasDown  bool         // whether the button was down at the previous reading
-	pending  bool         // whether the last press has yet to be counted
-	command  [1]byte      // the number of the last press
+	pending  bool         // whether the state machine has yet to count this board's last press
+	command  [1]byte      // the number of this board's last press
 	submitAt raft.Instant // when to submit the command next
 }
 

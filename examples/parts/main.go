@@ -1,9 +1,10 @@
-// Parts counts the parts that several stations drop into boxes. No failure causes a counted part to be lost, or a
-// part to be counted twice.
+// Parts counts the parts that several stations drop into boxes. A part that has been counted survives a power
+// failure, and no part is counted twice, even if its command has to be resent.
 //
 // Each board is a station, and its button acts as the station's sensor. The button must stay pressed for longer than
-// a flash erase takes. The LED stays on until the station's parts have been counted, and for one more second if one
-// of those parts filled a box. Relay 0 toggles with each full box. Type `count` in the shell to see the count.
+// a flash erase takes, because the board does not read the button during an erase. The LED stays on until the station's
+// parts have been counted, and for one second after a part from this station has filled a box. Relay 0 toggles with each
+// full box. Type `count` in the shell to see the count.
 //
 // Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
 //
@@ -67,7 +68,7 @@ func relays() uint16 {
 	return uint16(fullBoxes % 2)
 }
 
-// task runs on every board.
+// task runs on every board, and polls that board's station.
 func task(now raft.Instant) raft.Instant { return localStation.poll(now) }
 
 // A station is the state of this board. It is not replicated, so a power failure loses the pending parts.
@@ -79,7 +80,7 @@ type station struct {
 	lightUntil raft.Instant // when the signal for a full box ends
 }
 
-// poll does the station's work, and returns the time at which it must be called again.
+// poll reads the button, sends a command for a pending part and sets the LED. It returns the time of the next sample.
 func (s *station) poll(now raft.Instant) raft.Instant {
 	s.sampleButton(now)
 	s.takeResponse(now)
@@ -90,8 +91,8 @@ func (s *station) poll(now raft.Instant) raft.Instant {
 	return s.sampleAt
 }
 
-// sampleButton adds a pending part when the button goes down. The task also runs between two samples, and then ignores
-// the button, because a bouncing contact would count as several parts.
+// sampleButton adds a pending part when the button goes down. It reads the button at most once per sampleInterval,
+// however often it is called, because a bouncing contact would otherwise count as several parts.
 func (s *station) sampleButton(now raft.Instant) {
 	if now < s.sampleAt {
 		return
@@ -114,7 +115,8 @@ func (s *station) takeResponse(now raft.Instant) {
 	// because the part may have been counted.
 	s.pending--
 
-	// If you enlarge the state beyond 32 bytes, the outcome is still Done, but with the reason ResponseTooLong and no body.
+	// Check the reason too: if you enlarge the state beyond 32 bytes, the outcome is still Done, but the reason is
+	// ResponseTooLong, and the response has no body.
 	if response.Outcome != embedded.Done || response.Reason != embedded.OK {
 		return
 	}

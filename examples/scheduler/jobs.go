@@ -16,7 +16,7 @@ type Jobs struct {
 type Job struct {
 	EverySeconds int64
 	Next         int64 // when the next run is due, in seconds since 1970
-	Runs         int   // how many runs have been claimed
+	Runs         int   // the number of runs so far, counted just before each run starts
 	Paused       bool  `json:",omitzero"` // added in version 2 of this state machine
 }
 
@@ -25,7 +25,7 @@ type Command struct {
 	Name string
 	// EverySeconds, if positive, adds the job or changes its interval.
 	EverySeconds int64 `json:",omitzero"`
-	// StartAt claims a run at this time, in seconds since 1970. The leader sends it when the job is due.
+	// StartAt is the leader's time, in seconds since 1970. The leader sends it to record a run of a job that is due.
 	StartAt int64 `json:",omitzero"`
 	// Pause pauses or resumes the job. It was added in version 2 of this state machine.
 	Pause *bool `json:",omitzero"`

@@ -128,8 +128,8 @@ func (d *dispatcher) run(ctx context.Context) {
 			slog.Warn("starting a job failed, and will be retried", "error", err)
 			wakeAt = time.Now().Add(time.Second)
 		}
-		// Sleep until wakeAt or the next command, which may add a job that is due sooner. An error from Applied means
-		// only that the sleep has ended without a command.
+		// Sleep until wakeAt or the next command, which may add a job that is due sooner. Applied fails if the deadline
+		// has passed, ctx is done or the server has stopped, and none of these cases needs handling here.
 		sleeping, cancel := context.WithDeadline(ctx, wakeAt)
 		if index, err := d.server.Applied(sleeping, applied); err == nil {
 			applied = index
@@ -158,8 +158,8 @@ func (d *dispatcher) startDueJob(ctx context.Context) (wakeAt time.Time, err err
 	return time.Now(), nil
 }
 
-// claim commits a run of a job to the log before the run starts, so that a deposed leader can't start a run that its
-// successor starts too. If the leader crashes between the claim and the start, that run is skipped.
+// claim commits a command that records the next run of a job. The run starts only afterwards, so that a deposed leader
+// and its successor can't both start it. If the leader crashes between the commit and the start, that run is skipped.
 func (d *dispatcher) claim(ctx context.Context, name string) (Job, error) {
 	command, err := json.Marshal(Command{Name: name, StartAt: time.Now().Unix()})
 	if err != nil {

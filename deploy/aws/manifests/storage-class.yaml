@@ -1,5 +1,5 @@
-# A StorageClass for EBS volumes that are encrypted with the KMS key KEY. The snapshot policy in data.tf selects the
-# volumes by their tag.
+# A StorageClass for EBS volumes that are encrypted with a KMS key. Replace the variable in kmsKeyId with Terraform's
+# output "key". The snapshot policy in data.tf selects the volumes by their tag.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:

@@ -7,7 +7,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// podOf returns an object's kind and name, and its pod template. The template is nil if the object creates no pods.
+// podOf returns an object's kind and name, and its pod template. The template is nil unless the object is a Pod,
+// StatefulSet, Deployment, Job or CronJob.
 func podOf(text []byte) (string, *corev1.PodTemplateSpec, error) {
 	var object corev1.Pod
 	if err := yaml.Unmarshal(text, &object); err != nil {

@@ -71,7 +71,7 @@ func run(swagger, directory string) error {
 	return nil
 }
 
-// collect adds all definitions that a schema refers to.
+// collect copies the definitions that a schema refers to, directly or indirectly, from the map all to the map needed.
 func collect(all map[string]object, schema any, needed object) {
 	switch s := schema.(type) {
 	case []any:

@@ -1,4 +1,4 @@
-# These values turn on all optional features at once.
+# These values turn on many of the chart's optional features at once.
 replicas: 5
 image: {repository: registry.example/driftless, tag: v1, pullSecrets: [{name: registry}]}
 settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4MiB, quota-bytes: 200000000,

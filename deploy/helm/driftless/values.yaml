@@ -46,7 +46,9 @@ scaleDownHook: true
 # How the servers' pods are replaced when an upgrade changes them.
 rollout:
   # Run a small controller, the Deployment NAME-rollout, that replaces a running server only while all other servers
-  # are healthy. The controller needs a Role in the namespace, and is left out if the image is older than 0.7.0.
+  # are healthy. The controller needs a Role in the namespace. Images older than 0.7.0 don't contain the controller, so
+  # the chart leaves it out for them, unless you set `strategy` below.
+  #
   # Set this value to false to use the StatefulSet's built-in rolling update instead. The built-in update can stop a
   # server while another server is down, and so cost the cluster its quorum.
   enabled: true
@@ -57,13 +59,14 @@ rollout:
 
   # How long `helm upgrade` and `helm rollback` wait for the rollout, in seconds, even without --wait. After that time,
   # Helm without --wait reports success, although the rollout may still be running. Raise the value if your servers
-  # start slowly, but keep it below Helm's --timeout. The value 0 turns this wait off.
+  # start slowly, but keep it below Helm's --timeout. The value 0 turns this wait off. Helm also skips the wait
+  # if scaleDownHook is false, if you set `strategy` to OnDelete, or if the chart chooses OnDelete for Driftless 0.7.
   waitSeconds: 240
 
   # Update strategy of the StatefulSet: RollingUpdate or OnDelete. The controller replaces the pods in the same way
   # with both. If the value is empty, the chart chooses by the image's version and the namespace's RoleBindings.
-  # Set it to OnDelete if Helm fails with "attempting to grant RBAC permissions not currently held", or if you run an
-  # image of 0.7 under a tag that does not show its version. See "Kubernetes RBAC" in docs/operate/kubernetes.md.
+  # Set it to OnDelete if Helm fails with "attempting to grant RBAC permissions not currently held", or if you run
+  # Driftless 0.7 under a tag that does not show its version. See "Kubernetes RBAC" in docs/operate/kubernetes.md.
   strategy: ""
 
 # Settings of `driftless serve`, by their names in docs/reference/settings.md. A change causes a rolling restart.
@@ -122,8 +125,9 @@ tls:
 # Access rules (ACLs), which say which client certificate may read or write which keys. Set them if several
 # applications share the cluster. They require tls.source, and docs/operate/access.md describes their syntax.
 #
-# By default, or if the value is null, every client may use all keys. An empty string admits only operators. Editing
-# the rules restarts no pod, but turning them on or off causes a rolling restart.
+# By default, or if the value is null, every client may use all keys. With an empty string, no client may use any
+# key, except the clients named in settings.operators and the chart's own pods. Editing the rules restarts no pod, but
+# turning them on or off causes a rolling restart.
 # access: |
 #   shop write shop/
 

@@ -156,5 +156,5 @@ require (
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )
 
-// As Jaeger's own go.mod has it.
+// This directive is copied from Jaeger's go.mod, because Go ignores the replace directives of dependencies.
 replace github.com/Shopify/sarama => github.com/Shopify/sarama v1.33.0

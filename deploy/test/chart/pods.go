@@ -139,7 +139,8 @@ func (c *cluster) job(name, uid string) string {
 	return c.mustRun("docker", c.container(&job.Spec.Template.Spec, &job.Spec.Template.Spec.Containers[0], fields, "run", "--rm")...)
 }
 
-// container returns the Docker arguments that start a pod's container.
+// container appends the Docker arguments that start a pod's container to arguments. The map fields holds the values
+// that Kubernetes would supply through the downward API, such as metadata.name.
 func (c *cluster) container(of *pod, one *container, fields map[string]string, arguments ...string) []string {
 	c.Helper()
 	var pairs []string

@@ -43,7 +43,7 @@ func (s *Store) open() (err error) {
 	// and blocks writes until then.
 	options := &bbolt.Options{Timeout: time.Second, InitialMmapSize: min(64<<30, math.MaxInt/4)}
 	if runtime.GOOS == "windows" {
-		options.InitialMmapSize = 256 << 20 // On Windows, the file is at once as large as its mapping.
+		options.InitialMmapSize = 256 << 20 // Map less on Windows, where bbolt grows the file to the size of the mapping.
 	}
 	s.db, err = bbolt.Open(s.path, 0o600, options)
 	if err != nil {

@@ -7,7 +7,7 @@ groups:
       - alert: DriftlessNoLeader
         # A cluster whose servers are all down exports no metrics, so the alert recognizes the cluster by its metrics
         # from the last 7 days. If the scrape targets are gone too, the cluster may have been retired, so the alert ends
-        # after 30 minutes.
+        # after 30 minutes. However, absent() keeps the alert firing while no matching cluster exports any metrics.
         expr: |-
           sum by (job) (driftless_role{job=~".+",role="leader"}) == 0
           or (
@@ -65,8 +65,8 @@ groups:
           summary: "If one more server fails, nothing can be written."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquorumatrisk
       - alert: DriftlessLearnerNotPromoted
-        # An unfinished replacement of a member looks the same as two voters with an intentional learner. This case is
-        # therefore only a warning, and has an alert of its own that you can silence.
+        # Fewer than three voters plus a learner usually mean that the replacement of a member was not finished. The
+        # learner may also be intentional, so this case is only a warning, and has its own alert that you can silence.
         expr: |-
           max by (job) (
             driftless_spare_voters{job=~".+"} < 1
@@ -114,12 +114,13 @@ groups:
           summary: "The disk takes {{ $value | humanizeDuration }} to make a write durable."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfsyncslow
       - alert: DriftlessDiskFilling
-        # Writes stop when the next snapshot does not fit on the disk. The four conditions are: (1) Less than 15% of the
-        # disk is free. (2) There is no room for twice the stored data, whose size is known only for the key-value
-        # store. (3) For three hours, the trend has predicted a full disk within a day. That is longer than the trend's
-        # two-hour window, so a single import or a new server's first snapshot does not count as a trend. (4) The disk
-        # is half full, and the trend predicts a full disk within three hours. Conditions 2 to 4 count the log's space
-        # as free, because compaction reclaims it.
+        # A server needs free disk space for its next snapshot. The alert fires under any of four conditions:
+        #   1. Less than 15% of the disk is free.
+        #   2. There is no room for twice the stored data, whose size is known only for the key-value store.
+        #   3. For the last three hours, the two-hour trend has predicted a full disk within a day. A single import or
+        #      a new server's first snapshot affects the trend for only two hours, and so does not fire the alert.
+        #   4. The disk is more than half full, and the trend predicts a full disk within three hours.
+        # Condition 2 and the trend count the log's space as free, because compaction reclaims it.
         expr: |-
           driftless_disk_free_bytes{job=~".+"} / driftless_disk_size_bytes{job=~".+"} < 0.15
           or driftless_disk_free_bytes{job=~".+"} + driftless_log_segment_bytes{job=~".+"} < 2 * driftless_stored_bytes{job=~".+"}

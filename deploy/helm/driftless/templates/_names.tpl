@@ -1,4 +1,5 @@
-{{- /* The base name of all objects: the release's name if that contains "driftless", and otherwise RELEASE-driftless. */ -}}
+{{- /* The base name of the chart's objects: the release's name if that contains "driftless", and otherwise
+RELEASE-driftless. The name is cut to 40 characters. */ -}}
 {{- define "driftless.name" -}}
 {{- if contains .Chart.Name .Release.Name -}}
 {{- .Release.Name | trunc 40 | trimSuffix "-" -}}
@@ -30,8 +31,8 @@ exceed 63 characters. */ -}}
 
 {{- define "driftless.tag" -}}{{ .Values.image.tag | default .Chart.AppVersion }}{{- end -}}
 
-{{- /* Returns "0.6" for an image of 0.6 or older, "0.7" for an image of 0.7, and otherwise nothing. A custom tag does
-not show the version, so if an upgrade keeps such a tag, the image is assumed to be as old as the chart that
+{{- /* Returns "0.6" if the image is Driftless 0.6 or older, "0.7" if it is 0.7, and otherwise nothing. A custom tag
+does not show the version, so if an upgrade keeps such a tag, the image is assumed to be as old as the chart that
 installed it. */ -}}
 {{- define "driftless.oldImage" -}}
 {{- $tag := include "driftless.tag" . -}}
@@ -48,8 +49,9 @@ installed it. */ -}}
 {{- end -}}
 
 {{- /* Returns the StatefulSet's update strategy if the rollout controller replaces the pods, and otherwise nothing.
-Images up to 0.6 lack the rollout command, and images of 0.7 need OnDelete. .Values.rollout is in parentheses
-because it is missing after 'helm upgrade --reuse-values' from an older chart. */ -}}
+Unless rollout.strategy is set, the image's version comes first: Driftless 0.6 and older have no controller, and
+the controller of 0.7 needs OnDelete. .Values.rollout is in parentheses because it is missing after
+'helm upgrade --reuse-values' from an older chart. */ -}}
 {{- define "driftless.rollout" -}}
 {{- if ne (.Values.rollout).enabled false -}}
 {{- $image := include "driftless.oldImage" . -}}
@@ -60,12 +62,12 @@ because it is missing after 'helm upgrade --reuse-values' from an older chart. *
 {{- end -}}
 {{- end -}}
 
-{{- /* A partition that is higher than every pod's ordinal, so that Kubernetes replaces no pod by itself. The number
-must match cmd/driftless/internal/kubernetes/partition.go. */ -}}
+{{- /* The partition of the StatefulSet's rolling update. It is higher than every pod's ordinal, so that Kubernetes
+replaces no pod by itself. The number must match cmd/driftless/internal/kubernetes/partition.go. */ -}}
 {{- define "driftless.heldPartition" -}}1000{{- end -}}
 
 {{- /* Returns "true" if access control is on. An empty string counts as on, because removing the last rule would
-otherwise admit every client. */ -}}
+otherwise give every client access to all keys. */ -}}
 {{- define "driftless.hasRules" -}}{{ if kindIs "string" .Values.access }}true{{ end }}{{- end -}}
 
 {{- /* Identifies a rollout by a hash of the values and the chart's version. The text of the access rules is left out
@@ -76,14 +78,15 @@ of the hash, because running servers reload the rules without a restart. */ -}}
 {{ toJson $values | sha256sum | trunc 16 }}-{{ .Chart.Version }}
 {{- end -}}
 
-{{- /* Returns "true" if hook jobs run before and after upgrades. The hooks are skipped until the cluster has been
-bootstrapped, so that an upgrade can repair a failed installation, such as one with a wrong image. */ -}}
+{{- /* Returns "true" if the upgrade hooks are enabled, which scale down, validate the access rules and wait for the
+rollout. They are disabled by scaleDownHook=false. They are also disabled while the bootstrap is unfinished, so that
+an upgrade can repair a failed installation, such as an installation with a wrong image. */ -}}
 {{- define "driftless.hooks" -}}
 {{- if and (ne .Values.scaleDownHook false) (not (include "driftless.unfounded" .)) }}true{{ end -}}
 {{- end -}}
 
-{{- /* The DNS names of the two Services. Each server has a name of its own under driftless.peers, and
-driftless.clients leads to any ready server. */ -}}
+{{- /* The DNS names of the two Services. driftless.peers is the headless Service, under which each server has
+its own DNS name. driftless.clients is the Service that routes clients to any ready server. */ -}}
 {{- define "driftless.peers" -}}
 {{ include "driftless.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}

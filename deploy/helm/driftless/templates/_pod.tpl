@@ -37,8 +37,8 @@ resources:
   limits: {memory: 128Mi, ephemeral-storage: 16Mi}
 {{- end -}}
 
-{{- /* The settings of a container that runs a driftless command against the cluster. The mounted ConfigMap holds the
-command's connection context. */ -}}
+{{- /* The settings of a container that runs a driftless command against the cluster. The mounted ConfigMap tells
+the command the servers' addresses and which certificate to use. */ -}}
 {{- define "driftless.operator" -}}
 {{ include "driftless.container" . }}
 {{ include "driftless.smallResources" . }}
@@ -49,9 +49,9 @@ volumeMounts:
   {{- end }}
 {{- end -}}
 
-{{- /* The volumes with the configuration and the client certificate. For a .hook, the certificate is always mounted,
-but is optional. A hook may run before the upgrade, when the old configuration still needs a certificate that
-the new values turn off, or when a new certificate has not been issued yet. */ -}}
+{{- /* The volumes with the configuration and the client certificate. If .hook is set, the certificate's volume is
+always present, because a hook that runs before an upgrade uses the old configuration, which may need TLS although
+the new values turn TLS off. That volume is optional, because its Secret may not exist. */ -}}
 {{- define "driftless.volumes" -}}
 - name: settings
   configMap:

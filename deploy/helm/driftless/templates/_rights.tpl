@@ -1,6 +1,6 @@
 {{- /* With the strategy RollingUpdate, the rollout controller needs permission to patch statefulsets/status. The
 built-in role admin lacks that permission, so a namespace administrator can't grant it. A chart can't find out
-who is installing it, so these templates infer the strategy from the objects in the namespace. */ -}}
+who is installing it, so these templates choose the strategy from the Roles and RoleBindings in the namespace. */ -}}
 
 {{- /* Returns the strategy that the installed rollout Role permits, or nothing if there is no such Role. The Role is
 used instead of the StatefulSet, because the StatefulSet is deleted while its volumes are resized. */ -}}
@@ -20,9 +20,10 @@ true
 {{- end -}}
 {{- end -}}
 
-{{- /* Chooses the strategy if rollout.strategy is empty. An upgrade keeps the installed strategy, so that it needs no
-new permission. Otherwise a namespace with its own administrator gets OnDelete, unless an operator has set a
-partition for a canary upgrade, because Kubernetes rejects a partition with OnDelete. */ -}}
+{{- /* Chooses the strategy if rollout.strategy is empty. If the rollout controller's Role exists, the strategy
+stays the same, so that an upgrade needs no new permission. Otherwise the strategy is OnDelete if a RoleBinding in the
+namespace grants admin, and RollingUpdate if none does. A StatefulSet whose partition was set by hand also gets
+RollingUpdate, because Kubernetes rejects a partition with OnDelete. */ -}}
 {{- define "driftless.strategyByRights" -}}
 {{- $granted := include "driftless.grantedStrategy" . -}}
 {{- if $granted -}}{{ $granted }}

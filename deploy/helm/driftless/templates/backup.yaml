@@ -1,7 +1,8 @@
 {{- with .Values.backup }}
 {{- if .schedule }}
-# The CronJob's init container writes the backup to a file, and the carrier starts only if that has succeeded. With a
-# pipe between the two containers, the carrier could not tell a truncated backup from a complete backup.
+# The CronJob's init container writes the backup to a file. The container from backup.carrier, which uploads the file,
+# starts only if the backup has succeeded. With a pipe instead of a file, that container could not tell a truncated
+# backup from a complete backup.
 {{- $name := printf "%s-backup" (include "driftless.name" $) }}
 apiVersion: v1
 kind: ServiceAccount

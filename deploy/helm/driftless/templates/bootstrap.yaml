@@ -5,12 +5,14 @@
 {{- $mark := "" }}
 {{- $override := dict }}
 {{- /* Without access to the Kubernetes API, as in Argo CD, lookup returns nothing at all instead of an empty list.
-Helm performs no rollbacks in that case, so no rollback marker is needed. */}}
+Helm performs no rollbacks in that case, so the job needs no rollback marker, which is the ConfigMap below that
+disables the job during a rollback. */}}
 {{- $jobs := lookup "batch/v1" "Job" .Release.Namespace "" }}
 {{- if $jobs }}
 {{- $override = dict "name" (printf "%s-rendered" $prefix) "key" "inRollback" }}
-{{- /* A rollback marker stays after its release is uninstalled. A new job therefore takes the first unused name, so
-that a leftover marker can't disable the job. */}}
+{{- /* The ConfigMap that disables the job during a rollback (the rollback marker) stays after its release is
+uninstalled. A new job's marker therefore gets the first unused name, so that a leftover marker can't
+disable the job. */}}
 {{- range $number := untilStep 1 10000 1 }}
 {{- if not $mark }}
 {{- $candidate := printf "%s-rollback-%d" $prefix $number }}
@@ -34,9 +36,10 @@ that a leftover marker can't disable the job. */}}
 {{- end }}
 {{- end }}
 {{- if $mark }}
-# 'helm template' prints hooks, and kubectl applies them like any other object. In that case, this ConfigMap overrides
-# the rollback marker below, because env takes precedence over envFrom. In a real rollback, Helm deletes this ConfigMap
-# before it creates the job.
+# The next ConfigMap, the rollback marker, disables the bootstrap job. If the output of 'helm template' is applied with
+# kubectl, hooks are created like any other object, so the marker exists without any rollback. This ConfigMap then keeps
+# the job enabled, because the job reads it through env, which overrides the marker's envFrom. In a real rollback, Helm
+# deletes this ConfigMap before it creates the job.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -62,9 +65,9 @@ data:
   DRIFTLESS_IN_ROLLBACK: "true"
 ---
 {{- end }}
-# This job bootstraps the cluster. It is safe to restart its pod or to create the job again, because the job leaves an
-# existing cluster alone. A job is immutable, so if it has not succeeded, an upgrade replaces it with a new job that
-# continues the same bootstrap. Once a job has succeeded, upgrades create no further job.
+# This job bootstraps the cluster. If the job runs again, it leaves an existing cluster alone, but creates an empty
+# cluster if all servers have lost their volumes. If the job has not succeeded and no server is ready, a Helm upgrade
+# creates a new job that continues the same bootstrap, because a job can't be modified.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -76,7 +79,7 @@ spec:
     metadata:
       labels:
         {{- /* A job's pod template is immutable, and Argo CD applies this job again with each version of the chart.
-        The chart label therefore always names the first version. */}}
+        The chart label is therefore fixed at 0.1.0, the chart's first version. */}}
         {{- include "driftless.labels" . | replace (include "driftless.chart" .) "driftless-0.1.0" | nindent 8 }}
         app.kubernetes.io/component: operator
     spec:

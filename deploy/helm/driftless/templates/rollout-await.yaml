@@ -1,13 +1,13 @@
 {{- $seconds := int (dig "waitSeconds" 240 (.Values.rollout | default dict)) }}
 {{- $strategy := include "driftless.rollout" . }}
-{{- /* An image of 0.7 lacks --await. Users declare such an image by setting the strategy OnDelete, so with OnDelete
-this hook runs only if the chart has chosen the strategy itself. */}}
+{{- /* Driftless 0.7 lacks --await, and users who run 0.7 under a custom tag set rollout.strategy to OnDelete. With
+OnDelete, this hook therefore runs only if the chart itself has chosen that strategy for an image newer than 0.7. */}}
 {{- $byRights := and $strategy (not (.Values.rollout).strategy) (not (include "driftless.oldImage" .)) }}
 {{- if and (or (eq $strategy "RollingUpdate") $byRights) (include "driftless.hooks" .) $seconds }}
 {{- $servers := include "driftless.name" . }}
 {{- $hook := merge (dict "hook" true "account" (printf "%s-rollout" $servers) "token" true) . }}
-# This hook makes Helm wait for the rollout, because 'kubectl rollout status statefulset' does not wait for pods below
-# the partition.
+# This hook makes Helm wait for the rollout, because 'kubectl rollout status statefulset' does not wait for pods whose
+# ordinals are below the StatefulSet's partition, and the chart sets the partition above all ordinals.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -2,8 +2,8 @@
 {{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" nil (lookup "apps/v1" "StatefulSet" .Release.Namespace $servers) }}
 {{- $strategy := include "driftless.rollout" . }}
 {{- $notHeld := and $rolling (ne (toString $rolling.partition) (include "driftless.heldPartition" .)) }}
-{{- /* A rollback runs the hooks that were rendered for its target revision. With RollingUpdate, this hook is therefore
-rendered whatever the current partition is. */}}
+{{- /* A rollback runs the hooks that were rendered for its target revision. The partition may have changed by then,
+so with RollingUpdate and hooks enabled, this hook is rendered even if the current partition does not call for it. */}}
 {{- if or (and $strategy $notHeld) (and (eq $strategy "RollingUpdate") (include "driftless.hooks" .)) }}
 {{- if and (eq $strategy "OnDelete") $rolling.partition }}
 {{- fail (printf "the StatefulSet %s has a partition, which the strategy OnDelete does not allow: set the partition to 0 first, and use rollout.keep" $servers) }}
@@ -11,8 +11,9 @@ rendered whatever the current partition is. */}}
 {{- $name := printf "%s-prepare" $servers }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $resources := list "statefulsets" }}
-{{- /* The job writes the status only when it switches from OnDelete to RollingUpdate. A later rollback may need that
-switch, so the permission is omitted only where a namespace administrator could not grant it. */}}
+{{- /* The job patches statefulsets/status only when the strategy changes from OnDelete to RollingUpdate, which can
+also happen in a later rollback to this revision. The permission is therefore included, unless RollingUpdate is
+installed already and Helm may be run by a namespace administrator, who could not grant the permission. */}}
 {{- if eq $strategy "RollingUpdate" }}
 {{- if not (and (eq (include "driftless.grantedStrategy" .) $strategy) (include "driftless.hasAdministrator" .)) }}
 {{- $resources = append $resources "statefulsets/status" }}
@@ -21,9 +22,9 @@ switch, so the permission is omitted only where a namespace administrator could 
 {{- $rules := list (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "get" "patch")) }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules "annotations" $hook) .) }}
 ---
-# This hook prepares the StatefulSet for the chart's update strategy. It saves a partition that an operator has set,
-# which Helm would otherwise overwrite or report as a conflict. For OnDelete it removes the default partition, which
-# Kubernetes rejects with that strategy, and which server-side apply can't remove.
+# This hook prepares the StatefulSet for the chart's update strategy. For RollingUpdate, it saves a hand-set partition
+# in an annotation, because Helm would otherwise overwrite that partition or report a conflict. For OnDelete, it removes
+# the default partition, which Kubernetes rejects with that strategy, and which server-side apply can't remove.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -13,8 +13,9 @@
 {{- if eq (include "driftless.rollout" .) "RollingUpdate" }}
 {{- $resources := list "statefulsets" "statefulsets/status" }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "patch")) }}
-{{- /* A user who lacks a permission can't modify a Role that grants it, not even the Role's labels, but may apply the
-Role unchanged. The Role therefore keeps its version labels if a namespace administrator may be upgrading. */}}
+{{- /* A namespace administrator lacks the permission for statefulsets/status, and so can't modify this Role, not even
+its labels, but may apply the Role unchanged. If the namespace has such an administrator and the rules are unchanged,
+the Role therefore keeps its old version labels. */}}
 {{- $role := lookup "rbac.authorization.k8s.io/v1" "Role" .Release.Namespace $name }}
 {{- if and (eq (toJson $role.rules) (toJson $rules)) (include "driftless.hasAdministrator" .) }}
 {{- $own := include "driftless.labels" . | fromYaml }}
@@ -36,8 +37,8 @@ spec:
   replicas: 1
   progressDeadlineSeconds: 3600
   # The strategy Recreate would wait forever for a pod on a lost node. maxUnavailable must be 0, because Helm 3 waits
-  # only for replicas minus maxUnavailable pods. The old controller then runs until the new controller is ready, but
-  # replaces no more servers.
+  # only for replicas minus maxUnavailable pods. During an upgrade, the old controller therefore runs until the new
+  # controller is ready, but replaces no more servers.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
@@ -59,8 +60,8 @@ spec:
           {{- include "driftless.operator" . | nindent 10 }}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
-            # This value restarts the controller after each change, so that the old pod's readiness is not mistaken for
-            # the end of the new rollout.
+            # ROLLOUT identifies the chart's version and values. A change of it replaces the controller's pod, so that
+            # the old pod's readiness is not mistaken for the end of the new rollout.
             - {name: ROLLOUT, value: {{ include "driftless.rolloutName" . | quote }}}
           args: [cluster, rollout, {{ $servers }}]
           readinessProbe:

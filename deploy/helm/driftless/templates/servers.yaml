@@ -13,8 +13,8 @@ metadata:
     driftless/keep: {{ (.Values.rollout).keep | default 0 | quote }}
     {{- else if $strategy }}
     driftless/keep-first: {{ (.Values.rollout).keep | default 0 | quote }}
-    # A controller of 0.7 would evict the same pod again and again under this strategy. That controller expects a number
-    # here, so it logs this text as an error and waits instead.
+    # This text stops the rollout controller of Driftless 0.7, which would evict the same pod again and again under
+    # RollingUpdate. That controller expects a number here, so it logs the text as an error and waits instead.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
     {{- end }}
 spec:
@@ -24,8 +24,8 @@ spec:
   ordinals: {start: 1}
   # The pods must start in parallel, because no server becomes ready until a majority is running.
   podManagementPolicy: Parallel
-  # With the built-in rolling update, this gives clients time to reconnect to a restarted server before the next server
-  # stops.
+  # With the built-in rolling update of Kubernetes 1.34 or later, this delay gives clients time to reconnect to a
+  # restarted server before the next server stops.
   minReadySeconds: 6
   {{- if $strategy }}
   # The built-in rolling update could stop a server while another server is down, so it is disabled here, and the
@@ -114,8 +114,8 @@ spec:
           {{- with .Values.backup.credentialsSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
-          # Keep serving for a moment, because the Service routes clients here until all nodes have learned that the pod
-          # is terminating.
+          # Keep serving for three seconds before shutting down, because the Service routes clients here until all
+          # nodes have learned that the pod is terminating.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           ports:
             - {name: clients, containerPort: 7400}

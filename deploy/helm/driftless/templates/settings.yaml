@@ -37,7 +37,8 @@ data:
     {{- end }}
     {{- $settings := .Values.settings }}
     {{- if include "driftless.hasRules" . }}
-    {{- /* The servers and the chart's jobs share one certificate, so its name must be on the list of operators. */}}
+    {{- /* The servers and the chart's jobs share one certificate. Its name is added to the setting operators, which
+    lists the clients that may administer the cluster and bypass the access rules. */}}
     {{- $named := get $settings "operators" | splitList "," }}
     {{- $settings = omit $settings "operators" }}
     access: /access/access.txt
@@ -46,7 +47,8 @@ data:
     {{- range $name, $value := $settings }}
     {{ $name }}: {{ toJson $value }}
     {{- end }}
-  # The connection context, which lets driftless commands in the chart's pods reach this cluster without flags.
+  # The client configuration (see 'driftless context'), with which commands in the chart's pods reach this cluster
+  # without flags.
   context: cluster
   cluster.json: |
     {{- $servers := list }}
