@@ -16,7 +16,7 @@ type bug struct {
 	file        string
 	name        string
 	kind        kind
-	expected    []string // the oracles of which at least one must detect the bug; if empty, any oracle may
+	expected    []string // the checks (oracles) of which at least one must detect the bug; if empty, any check may
 	description string
 	source      string // where the bug happened, or which known bug it is a variant of
 	seed        uint64 // a failing seed for --explain to try first, or 0

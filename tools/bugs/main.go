@@ -1,6 +1,6 @@
-// Command bugs injects bugs into the code, one at a time, and measures which oracle
-// catches each, after how many seeds and how much CPU time. README.md describes the file
-// format.
+// Command bugs injects bugs into the code, one at a time, and measures which test oracle (a check, such as an invariant
+// of the simulator) catches each bug, after how many seeds and how much CPU time. Each bug is a diff, whose format
+// README.md describes.
 package main
 
 import (
@@ -18,10 +18,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/browser"
 )
 
-// These are the exit codes, besides 0 for success and 2 for bad usage.
+// These are the exit codes of a run that fails. Package kong chooses the exit code for an invalid command line.
 const (
-	exitMissed = 1 // with --strict: a bug was missed
-	exitBroken = 3 // a diff can't be read, applied or compiled
+	exitMissed = 1 // with --strict: none of the oracles that a bug's header expects has detected the bug
+	exitBroken = 3 // a bug could not be tried, for example because its diff does not apply or compile
 )
 
 // options is the command line.
@@ -41,7 +41,8 @@ type options struct {
 	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice."`
 }
 
-// A sample is the value of --sample N/M, which selects every Mth bug from the Nth on.
+// A sample is the value of --sample N/M, which selects every Mth bug: the bugs whose position, counted from 0, equals N
+// modulo M.
 type sample struct{ number, of int }
 
 // UnmarshalText implements [encoding.TextUnmarshaler].

@@ -18,19 +18,20 @@ import (
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
-// trialPackage is the harness: one program that contains the simulator, the conformance suite and the explorer.
+// trialPackage is the harness, which is the program that searches for a bug. It contains the simulator, the conformance
+// suite and the state-space explorer.
 const trialPackage = "./tools/bugs/trial"
 
 // A mutantBuilder builds programs with bugs in them.
 type mutantBuilder struct {
 	*seeded.Builder
-	directory string          // a temporary directory for everything that is built
+	directory string          // a temporary directory for the patched files and the harness binaries
 	budget    time.Duration   // the CPU time that each search may use
 	inHarness map[string]bool // the packages that the harness imports, directly or indirectly
 
 	// unmutated builds the harness without a bug on the first call, and returns the binary's path.
 	unmutated func() (string, error)
-	// baseline returns what the scenarios and the explorer find even without a bug.
+	// baseline returns the failures that the conformance suite and the state-space explorer report even without a bug.
 	baseline func() []finding
 }
 
@@ -126,8 +127,8 @@ func (m *mutantBuilder) simulator(b *bug, output string) error {
 	return m.compile(mutant, output, "./viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
 }
 
-// build builds the harness and every changed package with a bug, so that a diff that does
-// not compile is never mistaken for a harmless one.
+// build applies a bug, and builds the harness if the harness imports a changed package. It also compiles each changed
+// package, so that a diff that does not compile is never mistaken for a harmless diff.
 func (m *mutantBuilder) build(b *bug) (*build, error) {
 	mutant, err := m.prepare(b)
 	if err != nil {

@@ -90,7 +90,7 @@ func printSummary(results []*result) {
 	fmt.Fprintf(os.Stdout, "\n%s\n", summary(results))
 }
 
-// summary describes the totals.
+// summary says how many bugs were caught, and how much CPU time catching a bug took.
 func summary(results []*result) string {
 	var bugs, caught, outcome int
 	var spent []float64
@@ -124,7 +124,7 @@ const resultsHeading = "# Seeded bugs: results\n\n" +
 	"Written by `go run ./tools/bugs --markdown > tools/bugs/RESULTS.md`. Each bug is searched for twice from seed 1 on: with all\n" +
 	"oracles, and by outcomes alone. \"none\" means that the search was given up. Steps are those of the shrunk failure.\n\n"
 
-// printMarkdown prints RESULTS.md.
+// printMarkdown prints the results as a Markdown page, which is kept as RESULTS.md.
 func printMarkdown(results []*result) {
 	fmt.Printf(resultsHeading, version.Own().Version, raft.Fingerprint)
 	fmt.Printf("%s\n\n", summary(results))

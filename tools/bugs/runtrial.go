@@ -107,7 +107,8 @@ func (m *mutantBuilder) search(program string, outcomes bool, arguments ...strin
 	return trial, warnings
 }
 
-// falseAlarm reports whether the code without the bug has the same finding.
+// falseAlarm reports whether the code without the bug violates the same invariant as in the finding. It also returns
+// true if the code without the bug does not build.
 func (m *mutantBuilder) falseAlarm(f *finding, outcomes bool) bool {
 	program, err := m.unmutated()
 	if err != nil {

@@ -26,7 +26,7 @@ type result struct {
 	Seed       uint64   `json:"seed,omitempty"`
 	What       string   `json:"what,omitempty"`
 
-	ShrunkSteps int `json:"shrunk_steps"` // the length of the shrunk failure, or 0 if there is none
+	ShrunkSteps int `json:"shrunk_steps"` // the number of actions in the shrunk failing run, or 0 if there is no such run
 
 	// These fields describe the second search, which checks only what clients can observe.
 	OutcomeCaught     bool    `json:"outcome_caught"`
@@ -62,7 +62,8 @@ func (m *mutantBuilder) try(b *bug, outcomes bool) *result {
 	return r
 }
 
-// tryAll searches for the bug with all oracles, and falls back on the tests if no oracle detects it.
+// tryAll searches for the bug with all oracles of the harness. If no oracle detects the bug, tryAll calls
+// [result.tryTests].
 func (r *result) tryAll(m *mutantBuilder, mutant *build) error {
 	wanted, unknown := oraclesOf(r.bug.expected)
 	for _, name := range unknown {

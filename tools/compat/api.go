@@ -14,8 +14,8 @@ import (
 
 const (
 	modulePath = "github.com/driftless-raft/driftless"
-	// apidiffFolder has the go.mod that pins the version of apidiff, and a file of accepted differences for each
-	// release.
+	// apidiffFolder has the go.mod that pins the version of apidiff. If the API differs from a release's API in
+	// accepted ways, a file in this folder, such as 0.6.0.txt, lists those differences.
 	apidiffFolder = "tools/compat/apidiff"
 )
 
@@ -89,9 +89,10 @@ func (comp *comparison) incompatibleChanges(ctx context.Context, apidiff, module
 	return changes, err
 }
 
-// unexplained returns the changes that a list does not accept, followed by the list's lines that match no change. Each
-// paragraph of the list gives a reason, in lines that begin with #, and then the changes that the reason explains. Each
-// line accepts one change, and "…" at the end of a line matches any text.
+// unexplained compares the changes that a check has found with a list of accepted changes. It returns the changes that
+// the list lacks, followed by the list's lines that match no change. Each paragraph of the list must begin with a
+// reason, in lines that start with #, and then names the changes that the reason explains, one on each line. A "…" at
+// the end of a line matches any text.
 func unexplained(changes []string, list string) (found []string) {
 	changes = slices.Clone(changes)
 	for paragraph := range strings.SplitSeq(list, "\n\n") {

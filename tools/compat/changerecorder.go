@@ -15,7 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
-// A library is a client library of some release.
+// A library is the part of package client that the upgrade check calls. It is implemented by today's client, and by a
+// proxy for a process that uses a release's client.
 type library interface {
 	callers.Store
 
@@ -48,7 +49,8 @@ func newChangeRecorder(libraries ...library) *changeRecorder {
 	return r
 }
 
-// watch records all changes and checks that their revisions have no gaps.
+// watch watches all keys with one library, records the changes that the watch reports, and checks that their revisions
+// have no gaps.
 func (r *changeRecorder) watch(ctx context.Context, number int, with library) {
 	last := uint64(0)
 	for event, err := range with.Watch(ctx, "", 0) {

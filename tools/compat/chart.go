@@ -9,8 +9,8 @@ import (
 
 const chart = "deploy/helm/driftless"
 
-// chart renders the released Helm chart and the current chart with the same values, and checks that an upgrade between
-// them would work.
+// chart renders the released Helm chart and the current chart with the same values, and looks for differences that
+// would break an upgrade. Without --helm, it only records that the check was skipped.
 func (comp *comparison) chart(ctx context.Context) error {
 	what := "today's chart upgrades the released one"
 	if comp.Helm == "" {

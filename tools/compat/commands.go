@@ -20,7 +20,7 @@ import (
 type command struct {
 	line    string
 	input   string // the command's standard input
-	lines   int    // output lines to read before sending Ctrl-C; 0 if it exits by itself
+	lines   int    // how many lines of output to read before sending Ctrl-C; 0 if the command exits by itself
 	text    bool   // whether to compare the output as text, instead of as JSON or not at all
 	loose   bool   // whether to compare only the types of JSON values
 	retry   bool   // whether to retry after a failure, which a busy machine can cause
@@ -30,9 +30,9 @@ type command struct {
 	environment []string
 }
 
-// clusterCommands are the commands in docs/reference/commands.md that act on a cluster. The order matters, because each
-// command relies on the state that the earlier commands have left. Servers 1 to 3 become a cluster, and servers 4 to 7
-// start empty.
+// clusterCommands are the command lines with which [runSession] tests a cluster. The order matters, because later
+// commands rely on the state that earlier commands have left. All servers start empty: servers 1 to 3 become a cluster,
+// servers 4 to 6 join that cluster later, and server 7 restores a backup.
 var clusterCommands = []command{
 	{line: "kv get name --json"},
 	{line: "context add prod {1} {2} {3} --json"},

@@ -11,8 +11,9 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// messages reads a server's gRPC schema through reflection. The outcome has everything that clients in any language
-// rely on: each method with its types, each enum value, and each field with its number and type.
+// messages reads the gRPC schema of the key-value service through server reflection. It returns the parts of the schema
+// that generated clients rely on: the methods with their types, the enum values, and the fields with their numbers and
+// types.
 func messages(ctx context.Context, connection grpc.ClientConnInterface) (*outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

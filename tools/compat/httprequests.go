@@ -20,7 +20,8 @@ type request struct {
 	plain        bool   // whether the body is meant for people, and therefore not compared
 }
 
-// storeRequests are the requests to the key-value store that docs/reference/api.md describes.
+// storeRequests are valid and invalid requests to the basic HTTP routes of the client port. [shapeRequests] covers
+// further routes.
 var storeRequests = []request{
 	{method: "PUT", path: "/v1/keys/http/name", body: "Ada"},
 	{method: "GET", path: "/v1/keys/http/name"},
@@ -46,11 +47,12 @@ var storeRequests = []request{
 	{method: "GET", path: "/v1/watch?prefix=http/&after=0", lines: 3},
 	{method: "GET", path: "/v1/watch?after=soon"},
 	{method: "GET", path: "/health"},
-	// This tests an unknown path. A wrong method is not tested, because 0.6.0 answers it with 404 instead of 405.
+	// This request tests an unknown path. No request tests a wrong method, because release 0.6.0 responds to that with
+	// 404 instead of 405.
 	{method: "POST", path: "/v1/nowhere"},
 }
 
-// adminRequests are the requests to the admin port that docs/operate/monitoring.md describes.
+// adminRequests are requests to the admin port, for its health checks, console, debugging pages, log level and metrics.
 var adminRequests = []request{
 	{method: "GET", path: "/", plain: true},
 	{method: "GET", path: "/livez", plain: true},

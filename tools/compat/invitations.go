@@ -63,8 +63,8 @@ func (c *libraryCluster) startNew(id raft.ID) (*server.Server, error) {
 	return s, err
 }
 
-// startOld starts a released server, and returns its address. The server joins the cluster with the given ID, or stays
-// empty if that ID is 0.
+// startOld starts a released server in a new process, and returns its address. The server prepares to join the given
+// cluster as the member id. If cluster is 0, the server stays empty.
 func (c *libraryCluster) startOld(ctx context.Context, cluster uint64, id raft.ID) (address string, _ error) {
 	process := exec.CommandContext(ctx, c.program, filepath.Join(c.folder, fmt.Sprint("old", id)), fmt.Sprint(cluster), fmt.Sprint(id))
 	process.Stderr = os.Stderr
@@ -119,7 +119,7 @@ func (c *libraryCluster) inviteBesideOld(ctx context.Context, first *server.Serv
 		return err
 	}
 	err = proccluster.Until(ctx, "the released member does not take over", func(ctx context.Context) bool {
-		_ = first.Transfer(ctx, old) // The loop repeats this call, which fails once the first transfer has begun.
+		_ = first.Transfer(ctx, old) // The error is ignored, because the status below shows whether the transfer has succeeded.
 		now, err := invited.Status(ctx)
 		return err == nil && now.Leader == old
 	})

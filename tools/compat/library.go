@@ -18,8 +18,9 @@ const librarySource = "tools/compat/librarycalls"
 //go:embed corrected.txt
 var corrected string
 
-// library builds one program with the release's library and with today's, and compares the outcomes of its calls.
-// Both builds have only the calls that the release has, like a program that was written for the release.
+// library builds the program librarycalls twice, with the release's library and with today's library, and compares what
+// the two builds print. Build tags remove the calls that later releases added from both builds, so that the program
+// resembles an application that was written for the release.
 func (comp *comparison) library(ctx context.Context) error {
 	comp.logf("calls of server, service and client")
 	all, err := releases(released)

@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// localCommands are the commands in docs/reference/commands.md that need no cluster. Their measurements and
-// simulations vary between runs, so only the types of their JSON values are compared.
+// localCommands are command lines that need no cluster. Most of those that print JSON have loose set, because values
+// such as measurements and simulation results vary between runs or releases.
 var localCommands = []command{
 	{line: "version --json", loose: true},
 	{line: "config example"},

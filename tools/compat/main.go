@@ -124,12 +124,12 @@ func (comp *comparison) logf(format string, values ...any) {
 	fmt.Fprintf(comp.terminal, "compat: %s: %s\n", comp.old.name, fmt.Sprintf(format, values...))
 }
 
-// record adds one result with its differences, if any.
+// record adds a result to the report. The result counts as a failure if there are any differences.
 func (comp *comparison) record(what string, differences []string) {
 	comp.report.Results = append(comp.report.Results, result{Release: comp.old.name, What: what, Differences: differences})
 }
 
-// recordError adds one result, which is a failure if err is not nil.
+// recordError adds a result to the report. The result counts as a failure if err is not nil.
 func (comp *comparison) recordError(what string, err error) {
 	var differences []string
 	if err != nil {
@@ -138,13 +138,13 @@ func (comp *comparison) recordError(what string, err error) {
 	comp.record(what, differences)
 }
 
-// baselineError wraps a failure that involves only the released binaries. Such a failure says nothing about
-// compatibility, so it must not count as a finding.
+// baselineError describes a failure that involves only the released binaries. Such a failure says nothing about
+// compatibility, so the returned error does not wrap err, which may be a [verdict.FindingError].
 func (comp *comparison) baselineError(err error) error {
 	return errors.New("release " + comp.old.name + " does not work by itself here: " + err.Error())
 }
 
-// Try compares all releases with today's source.
+// Try compares the selected releases with today's source. [verdict.Run] calls it after parsing the command line.
 func (o *options) Try(ctx context.Context, folder string, terminal *os.File) (verdict.Report, error) {
 	r := &report{}
 	begun := time.Now()

@@ -75,7 +75,7 @@ var mutableStatefulSetFields = []string{
 	"persistentVolumeClaimRetentionPolicy", "minReadySeconds",
 }
 
-// immutableFields lists, for kinds other than StatefulSet, the fields that Kubernetes refuses to change.
+// immutableFields lists fields of Services and StorageClasses that Kubernetes does not allow an update to change.
 var immutableFields = map[string][][]string{
 	"Service":      {{"spec", "clusterIP"}},
 	"StorageClass": {{"provisioner"}, {"parameters"}, {"reclaimPolicy"}, {"volumeBindingMode"}},
@@ -173,8 +173,8 @@ func container(c object) map[string]any {
 	return relied
 }
 
-// service compares ports, and checks that the selector matches pods of both
-// releases during a rollout.
+// service lists the ports of a Service that have changed or are missing. It also checks that the Service's new selector
+// still matches the pods of the old manifests in all, because those pods keep running during a rollout.
 func service(all map[string]object, was, is object) []string {
 	ports := func(o object) map[string]any {
 		found := map[string]any{}

@@ -15,8 +15,9 @@ import (
 // spends most of its time waiting for its cluster's first election.
 const linesAtOnce = 6
 
-// manual runs each command line in the release's manual with the released binary and with today's binary, and compares
-// the outcomes.
+// manual runs the command lines of the release's documentation with the released binary and with today's binary, and
+// compares the outcomes. Lines that can't run here are listed in the report, and if they are driftless commands, only
+// their syntax is checked.
 func (comp *comparison) manual(ctx context.Context) error {
 	comp.logf("the command lines of its manual")
 	m, err := readManual(os.DirFS(comp.old.source))
@@ -86,8 +87,8 @@ func (comp *comparison) compareLine(
 		return []string{fmt.Sprintf("%s: %v", name, err)}, nil
 	}
 	was.name = name
-	// In 0.8.0, 'kv list --watch' either handles Ctrl-C (code 130) or is killed by the signal (code -1), depending on
-	// timing.
+	// In release 0.8.0, 'kv list --watch' either handles Ctrl-C (exit code 130) or is killed by the signal (exit code
+	// -1), depending on timing. So a change from -1 to 130 does not count as a difference.
 	if was.code == -1 && is.code == 130 {
 		was.code = is.code
 	}

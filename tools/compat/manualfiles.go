@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 )
 
-// manualFiles holds the files that the manual's commands expect to exist. The backup, the tape and the data directories
-// were written by the release's own code.
+// manualFiles holds the files that the manual's commands expect to exist. The backup, the tape (a recorded simulator
+// run) and the data directories were written by the release's own code.
 type manualFiles struct {
 	program      string // the path of the released binary
 	settings     string // the text of the configuration file that the manual shows
@@ -45,8 +45,8 @@ func (comp *comparison) writeManualFiles(ctx context.Context, settings string) (
 	if f.backup, err = os.ReadFile(filepath.Join(s.home, "saved.backup")); err != nil {
 		return nil, err
 	}
-	// The binary writes a tape only when a seed fails, and no seed fails in a release, so use the release's stored
-	// sample.
+	// Generating a tape with 'driftless sim' would need a seed that fails, so use the sample tape that is stored for
+	// the release.
 	f.tape, err = readCompressed(filepath.Join(comp.new.source, "internal/checks/released/testdata", comp.old.name, "played.tape.gz"))
 	return f, err
 }
@@ -65,7 +65,8 @@ func readCompressed(name string) ([]byte, error) {
 
 var nodeDirectory = regexp.MustCompile(`^node-[1-3]/$`)
 
-// readsBackup matches the beginning of a command line if its last word names a backup that the command reads.
+// readsBackup matches the first words of a command line if the last of those words names a backup file that the command
+// reads, as in "driftless cluster restore a.backup".
 var readsBackup = regexp.MustCompile(` (restore|inspect|export --backup) [^-\s]\S*$`)
 
 // provide creates the files that a command line reads, at the paths that the line names.

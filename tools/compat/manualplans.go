@@ -11,7 +11,7 @@ type plan struct {
 	pattern string // a regular expression that selects the lines
 	notRun  string // if not empty, the reason why the lines can't run
 
-	members []int  // the servers that form a cluster, which holds two keys
+	members []int  // the servers that form a cluster, into which the keys name and nation are written
 	empty   []int  // the servers that are running but belong to no cluster
 	lost    int    // a member that is killed and loses its data, or 0
 	before  string // commands to run first, separated by "; ", in which $1 is the pattern's first group
@@ -70,7 +70,7 @@ var plans = []plan{
 	{pattern: `^driftless kv transact --if ([\w/]+)`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^driftless kv list (\S+) --watch`, members: []int{1}, before: "kv put ${1}a 1", lines: 1},
 	{pattern: `^driftless kv list --watch`, members: []int{1}, lines: 2},
-	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The lines of the quoted script are tested separately.
+	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The command true replaces the quoted script.
 	{pattern: `^driftless kv watch`, members: []int{1}, flags: "--after=0", lines: 2},
 	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=200ms"},
 	{pattern: `^driftless (kv|cluster|lock) `, members: []int{1}},
@@ -114,7 +114,7 @@ var substitutions = [][2]string{
 	{`--(ca|certificate) FILE`, "--$1 $1.pem"},
 	{`\$CERTS(\.old)?`, "certificates"},
 	{`sh -c driftless .*`, "echo"}, // The script's quotes were stripped and driftless is not in PATH, so run echo instead.
-	// Every cluster starts with two keys, so the key that a plan adds has revision 3.
+	// [setup.bootstrap] writes two keys, so the key that a plan's commands write next has revision 3.
 	{`(--if [\w/]+=|cas (?:db/host|KEY) )\S+`, "${1}3"},
 	{`--revision N\b`, "--revision 3"},
 	{`\bID\b`, "2"},

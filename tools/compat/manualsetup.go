@@ -23,7 +23,7 @@ type setup struct {
 	certificates map[string][]byte
 }
 
-// manualServers is the highest server ID that the manual uses.
+// manualServers is how many servers a setup has, which is the highest server number in [plans].
 const manualServers = 5
 
 func newSetup(folder, program string) (*setup, error) {
@@ -122,7 +122,8 @@ func (s *setup) prepare(ctx context.Context, p *plan) error {
 	return s.mustRun(ctx, lines...)
 }
 
-// bootstrap starts a plan's cluster, and writes the two keys that the manual's examples read.
+// bootstrap starts a plan's cluster, and writes the keys name and nation for the manual's examples to read. If the plan
+// has a lost member, bootstrap also kills that member and deletes its data.
 func (s *setup) bootstrap(ctx context.Context, p *plan) error {
 	var clientFlags, serverFlags, addresses, members string
 	if p.secure {

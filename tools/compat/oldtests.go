@@ -18,7 +18,7 @@ import (
 //go:embed exceptions.txt
 var exceptions string
 
-// Reasons why a test of a release does not run here.
+// These are the reasons that the report gives for not running a test of a release.
 const (
 	unchangedTest = "their package's external tests and test data are unchanged, so go test runs them"
 	privateTest   = "they need an internal package, a hook for tests, or another process"
@@ -42,7 +42,7 @@ type suite struct {
 // therefore can't be hidden by editing a test, while private code remains free to change.
 func (comp *comparison) oldTests(ctx context.Context) error {
 	if comp.old.name == "0.6.0" || comp.old.name == "0.7.0" {
-		return nil // For these releases, internal/checks/surface keeps sample programs and runs them instead.
+		return nil // For these releases, internal/checks/surface tests sample programs instead.
 	}
 	comp.logf("its own tests")
 	excepted, differences := readExceptions(exceptions, comp.old.name, comp.new.source)

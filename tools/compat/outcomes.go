@@ -19,7 +19,7 @@ type outcome struct {
 	headers map[string]string // selected headers of an HTTP response
 	answers []any             // the JSON values in the output
 	text    string            // output that is not JSON but is read by programs
-	stderr  string            // is shown in reports, but not compared
+	stderr  string            // the standard error or a JSON parsing error, which reports show but do not compare
 	loose   bool              // whether to compare only the types of JSON values
 }
 
@@ -51,8 +51,8 @@ func decode(text []byte) (values []any, err error) {
 	}
 }
 
-// differences lists what got lacks or has changed, compared with the released
-// outcome o. Additions are allowed.
+// differences lists the parts of the released outcome o that are missing or different in the outcome got. Additional
+// JSON fields and headers in got are allowed.
 func (o *outcome) differences(got *outcome) []string {
 	var found []string
 	if o.code != got.code {

@@ -71,9 +71,10 @@ func newPruner(ctx context.Context, source string, imports []string) (*pruner, e
 	return p, err
 }
 
-// prune overwrites parts of an external test package with spaces. It removes the unwanted functions, and everything
-// that needs an internal package or a name from the package's internal test files. It repeats until the files
-// type-check, because removing a declaration breaks the declarations that use it.
+// prune removes parts of an external test package by overwriting them with spaces. It removes the functions for which
+// isUnwanted is true, and the declarations that need os/exec, an internal package or a name from the package's internal
+// test files. It repeats until the files type-check, because removing a declaration breaks the declarations that use
+// it.
 func (p *pruner) prune(files map[string][]byte, isUnwanted func(function string) bool) error {
 	for {
 		tests, err := p.parse(files)

@@ -95,8 +95,8 @@ func (r *release) checkOut(ctx context.Context, repository, folder string) error
 // callerSource is the folder of a program that makes calls with the client library.
 const callerSource = "internal/harness/clientprocess"
 
-// build builds the release's programs in a folder. The caller is always
-// today's source, and must compile against each release's client library.
+// build builds two programs in a folder: the release's driftless binary, and the test client in callerSource. The test
+// client's source is always taken from today's tree, so it must compile against each release's client library.
 func (r *release) build(ctx context.Context, repository, folder string) error {
 	program := filepath.Join(folder, "driftless")
 	caller := filepath.Join(folder, "caller")

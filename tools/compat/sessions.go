@@ -12,22 +12,22 @@ import (
 	"github.com/driftless-raft/driftless/client"
 )
 
-// A session holds the outcomes of one release's clients against one release's
-// servers.
+// A session holds the outcomes of one call of [runSession], which tests one release's commands and client library
+// against the servers of the same or another release. It has nothing to do with the client sessions of Raft.
 type session struct {
 	commands, calls, store, admin []*outcome
 	messages                      *outcome
 }
 
-// emptyServers is how many servers a session needs, including those for a
-// second cluster.
+// emptyServers is how many servers [runSession] starts. [clusterCommands] uses servers 1 to 7, so the last server is
+// still empty when the client library is tested.
 const emptyServers = 8
 
 // benchCommand uses many clients, because a few clients would take seconds to delete the benchmark's 1,000 keys.
 var benchCommand = command{line: "bench --clients=64 --for=200ms --reads=50 --bytes=16 --json", loose: true, retry: true}
 
-// runSession starts servers with the binary in serving, and tests them with the commands and the client library in
-// programs, and with HTTP requests. After an error it returns the outcomes so far.
+// runSession starts servers of the release serving. It tests them with the commands and the client library of the
+// release programs, and with HTTP requests. After an error it returns the outcomes so far.
 func runSession(ctx context.Context, folder string, programs, serving *release) (s *session, err error) {
 	s = &session{}
 	c, err := newCluster(folder)
@@ -47,8 +47,8 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if s.commands, err = u.runAll(ctx, clusterCommands); err != nil {
 		return s, err
 	}
-	// Use the same leader in every session, because some answers depend on the
-	// role.
+	// Make server 1 the leader, because some responses depend on whether a leader or a follower sends them, and must be
+	// comparable between runs.
 	if _, err := u.runAll(ctx, []command{{line: "cluster transfer 1"}}); err != nil {
 		return s, err
 	}
@@ -100,8 +100,8 @@ func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
 	return outcomes, nil
 }
 
-// sessions runs old and new clients against old and new servers, and compares each combination with the session in
-// which both are old.
+// sessions runs released and current clients against released and current servers, and compares each combination with
+// the combination in which both are released. It then calls [comparison.storedData].
 func (comp *comparison) sessions(ctx context.Context) error {
 	comp.logf("commands, calls and requests, with old and new servers")
 	pairs := [][2]*release{{comp.old, comp.old}, {comp.old, comp.new}, {comp.new, comp.old}, {comp.new, comp.new}}

@@ -16,11 +16,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// settings are a server's settings, by their names in docs/reference/commands.md.
+// settings maps the names of flags of 'driftless serve', without the leading dashes, to their values.
 type settings map[string]string
 
-// settingsOf returns the settings of four servers, which together use every setting. Server 1 bootstraps a cluster,
-// server 2 joins that cluster, server 3 replaces server 2, and server 4 uses TLS.
+// settingsOf returns the settings of four servers. Server 1 bootstraps a cluster, server 2 joins that cluster, server 3
+// replaces server 2, and server 4 uses TLS. [comparison.configure] returns an error if a release has a setting that
+// none of the four servers uses.
 func settingsOf(c *cluster) []settings {
 	var all []settings
 	for number := 1; number <= 4; number++ {
@@ -86,7 +87,7 @@ var waysToConfigure = map[string]func(s settings, file string) (arguments, envir
 	"a file": func(s settings, file string) (arguments, _ []string, _ error) {
 		var text strings.Builder
 		for name, value := range s {
-			if name == "peers" { // This setting is a YAML mapping, whereas all others are scalars.
+			if name == "peers" { // In a file, this setting must be written as a YAML mapping.
 				value = "\n  " + strings.NewReplacer("=", ": ", ",", "\n  ").Replace(value)
 			}
 			fmt.Fprintf(&text, "%s: %s\n", name, value)
@@ -174,8 +175,9 @@ func (comp *comparison) startWith(ctx context.Context, c *cluster, given []setti
 	return nil
 }
 
-// misconfigure sets each setting's variable to an invalid value. This detects
-// variables that are now silently ignored.
+// misconfigure sets each setting's environment variable in turn to "%", which is invalid for many settings, and
+// compares the exit codes of 'config check' in both binaries. That detects a variable that today's binary silently
+// ignores.
 func (comp *comparison) misconfigure(ctx context.Context, names []string) error {
 	c, err := newCluster(filepath.Join(comp.folder, "settings", "wrong"))
 	if err != nil {

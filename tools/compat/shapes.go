@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// shapeStates lists states of the store, each with the command that leads to it from the previous state. Every JSON
-// response is compared in each state, because a field or a list is most easily dropped by mistake when it is empty.
+// shapeStates lists states of the store, each with the command that is run first in order to set up the state. The
+// responses to shapeCommands and shapeRequests are compared in each state, because a JSON field or list is most easily
+// dropped by mistake when it is empty.
 var shapeStates = []struct {
 	name string
 	line string
@@ -22,8 +23,8 @@ var shapeStates = []struct {
 	{"with a key that expires", "kv put a text --ttl=1h"},
 }
 
-// shapeCommands are run with --json in each state, and change no key. Together with the other lists of commands in this
-// package, they cover every command that has --json.
+// shapeCommands are run with --json in each of shapeStates. A test checks that each released command with --json,
+// except soak, is run by this list or elsewhere in this package.
 var shapeCommands = []string{
 	"kv get a", "kv list", "kv list --keys", "kv export", "kv export --backup=a.backup", "kv import -",
 	"kv diff a.backup", "kv revert a.backup --all --delete", "kv renew a", "kv del missing", "kv del a --prefix",
@@ -32,7 +33,7 @@ var shapeCommands = []string{
 	"explain --cluster", "explain --cluster --until=1h",
 }
 
-// stoppedCommands run last, after the server has stopped.
+// stoppedCommands are the commands that [collectShapes] runs last, after it has stopped the server.
 var stoppedCommands = []string{
 	"cluster recover ../server-1 --backup=recovered.backup", "explain ../server-1", "replay ../server-1",
 	"certificates --client=admin", "certificates --renew",
@@ -50,8 +51,8 @@ var shapeRequests = []request{
 	{method: "DELETE", path: "/v1/keys/lock"},
 }
 
-// shapes compares the field names and types of JSON responses. It also feeds each response about keys to 'kv import',
-// because scripts pipe the output of one command into another.
+// shapes compares the field names and types of JSON responses. It also feeds the output of the kv commands and of the
+// GET requests in shapeRequests to 'kv import', because scripts pipe the output of one command into another.
 func (comp *comparison) shapes(ctx context.Context) error {
 	comp.logf("the shapes of JSON answers")
 	was, err := collectShapes(ctx, filepath.Join(comp.folder, "shapes", "old"), comp.old.program)

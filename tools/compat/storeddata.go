@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// storedData checks that both binaries can restore the backup and replay the recordings that the released servers wrote
-// in the first session.
+// storedData checks that both binaries can restore a backup and replay the flight recordings of released servers. It
+// uses the files that [comparison.sessions] has left from its run of released clients against released servers.
 func (comp *comparison) storedData(ctx context.Context) (err error) {
 	c, err := newCluster(filepath.Join(comp.folder, "stored"))
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 const (
 	upgradedServers = 3
 	upgradeCallers  = 8
-	// progressBetween is how many operations the callers complete between
-	// steps, so that every state of the cluster sees load.
+	// progressBetween is how many operations the clients must complete after a server is stopped, and again after it is
+	// restarted, so that each stage of the upgrade is tested under load.
 	progressBetween = 100
 )
 
@@ -165,7 +165,8 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 	return nil
 }
 
-// fill writes enough to start a new log segment.
+// fill writes more data than a log segment holds, so that the servers start a new segment and can compact the older
+// segments.
 func (u *rollingUpgrade) fill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
@@ -178,7 +179,7 @@ func (u *rollingUpgrade) fill(ctx context.Context) error {
 	return nil
 }
 
-// awaitProgress waits until the callers have completed another progressBetween operations.
+// awaitProgress waits until the clients have completed another progressBetween operations.
 func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error {
 	done := u.group.Progress()
 	return proccluster.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
@@ -226,7 +227,8 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 	return nil
 }
 
-// contentsAt returns a server's own contents once it has reached a revision.
+// contentsAt waits until a server has reached a revision, and then returns the keys in that server's own copy of the
+// store. The values are replaced by their hashes.
 func (u *rollingUpgrade) contentsAt(ctx context.Context, m *member, revision uint64) (map[string]client.Item, error) {
 	connection, err := u.Client.At(m.ClientAddress)
 	if err != nil {

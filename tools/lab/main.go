@@ -15,9 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
-// These are the exit codes, besides 0 for success and 2 for bad usage.
+// These are the exit codes of a run that fails. Package kong chooses the exit code for an invalid command line.
 const (
-	exitBroken = 1 // the student's code still violates an invariant, or the guess with --rule is wrong
+	exitBroken = 1 // the student's code still fails the check, or the guess with --rule is wrong
 	exitFailed = 3 // the lab could not be run
 )
 

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// seeds is how many runs a fix must pass.
+	// seeds is how many runs of the simulator a student's fix must pass.
 	seeds = 2000
-	// judgeTimeout limits the time for all those runs together, because a student's change may cause an endless loop.
+	// judgeTimeout limits the total time for checking a fix, because a student's change may cause an endless loop.
 	judgeTimeout = 10 * time.Minute
 )
 
@@ -112,8 +112,8 @@ func (w *workspace) answer(l *lab) string {
 	return about + "\n\n" + diff
 }
 
-// sections returns the sections of the dissertation that the headings of the tour cite. They are the possible answers
-// to --rule.
+// sections returns the sections of the Raft dissertation that the headings of docs/internals/tour.md cite. These
+// sections are the possible answers to --rule.
 func (w *workspace) sections() ([]string, error) {
 	tour, err := os.ReadFile(filepath.Join(w.Root, "docs", "internals", "tour.md"))
 	if err != nil {

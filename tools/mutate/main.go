@@ -3,8 +3,9 @@
 // Command mutate changes the code in many small ways, one at a time, and reports the
 // changes that no test notices. tools/mutate/README.md explains its use.
 //
-// All sampled mutations are compiled into one build, and an environment variable switches on one mutation at a time.
-// Each test first runs without a mutation, to measure how long it takes and which mutations it reaches.
+// All selected mutations are compiled into one build, and an environment variable switches on one mutation at a time.
+// Each test first runs without a mutation, to measure how long it takes and which mutations it reaches. A test reaches
+// a mutation if it executes the mutated code in a state in which the mutation would make a difference.
 package main
 
 import (
@@ -124,7 +125,8 @@ func (o *options) run(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-// tryAll tries the drawn mutations that have no verdict yet, and returns all verdicts.
+// tryAll runs the tests against each mutation in drawn that has no saved verdict yet, and returns the saved and the new
+// verdicts by the mutation's name.
 func (r *runner) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts map[string]verdict, err error) {
 	scratch, err := os.MkdirTemp("", "mutate")
 	if err != nil {

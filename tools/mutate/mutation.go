@@ -34,7 +34,7 @@ type finder struct {
 	mutations []*mutation
 }
 
-// codeMax limits the code that a name quotes, in characters.
+// codeMax is how many characters of the mutated code a mutation's name includes at most.
 const codeMax = 90
 
 func (f *finder) add(node ast.Node, kind, code string, edits ...edit) *mutation {
@@ -64,7 +64,7 @@ func declaredName(declared ast.Decl) string {
 // node's children.
 func (f *finder) visit(node ast.Node) bool {
 	if expression, is := node.(ast.Expr); is && f.types.Types[expression].Value != nil {
-		return false // A switch would turn a constant expression into a variable one, which may not compile.
+		return false // A mutated expression is no longer constant, so it might not compile here.
 	}
 	switch n := node.(type) {
 	case *ast.FuncDecl:
@@ -77,7 +77,7 @@ func (f *finder) visit(node ast.Node) bool {
 		f.statements(n.Body)
 	case *ast.IfStmt:
 		if strings.HasPrefix(f.file.code(n.Cond), "probe.Enabled") {
-			return false // This code runs only in the simulator, so it is not part of the product.
+			return false // This code runs only under tools/stacksim, and is left out of a normal build.
 		}
 		f.falsifyCondition(n.Init, n.Cond)
 	case *ast.SwitchStmt:
@@ -97,7 +97,8 @@ func isAssertion(code string) bool {
 	return strings.HasPrefix(code, "assert(") || strings.HasPrefix(code, "probe.Invariant(")
 }
 
-// statements adds a mutation that omits a statement, for each statement without which the code still compiles.
+// statements adds a mutation that omits a statement, for each statement in the list that [finder.optional] accepts.
+// Calls that lock and unlock a mutex are instead omitted together, by [finder.omitLocking].
 func (f *finder) statements(list []ast.Stmt) {
 	for _, statement := range list {
 		_, method := f.mutexCall(statement)
@@ -206,7 +207,7 @@ var comparisons = map[token.Token][2]string{
 }
 
 // comparison adds a mutation that moves a boundary, for example from < to <=. It mutates == and != only between Raft
-// terms, so that two different terms are treated as equal.
+// terms: == becomes >= and != becomes >, so that the code mistakes some different terms for equal terms.
 func (f *finder) comparison(e *ast.BinaryExpr) {
 	change, is := comparisons[e.Op]
 	isEquality := e.Op == token.EQL || e.Op == token.NEQ

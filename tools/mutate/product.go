@@ -18,7 +18,8 @@ import (
 // layersFile assigns each package to a tier of the architecture, such as "harnesses" or "programs".
 const layersFile = "docs/internals/layers.txt"
 
-// probeFolder is imported by the product, but its code runs only in the simulator.
+// probeFolder is a package that the server imports, but whose code runs only under tools/stacksim, so it is not mutated
+// by default.
 const probeFolder = "internal/probe"
 
 // A node is a package in the import graph. It names other packages by their folders.
@@ -28,13 +29,15 @@ type node struct {
 	hasTests    bool
 }
 
-// A layout says which packages of a module are the product, and how they import each other.
+// A layout says how the packages of a module import each other, and which of them are the product: the code that users
+// run, as opposed to test harnesses, simulators, tools and examples.
 type layout struct {
 	packages map[string]node // maps a package's folder to its imports
 	product  []string        // the sorted folders of the product's packages
 }
 
-// readLayout derives the product from the tiers and the imports, so that nobody has to add a new package to a list.
+// readLayout reads the import graph, and works out from that graph and from layersFile which packages belong to the
+// product, so that this tool needs no list of packages to maintain.
 func (m module) readLayout(ctx context.Context, tags string) (*layout, error) {
 	tiers, err := os.ReadFile(filepath.Join(m.root, layersFile))
 	if err != nil {
@@ -108,8 +111,8 @@ func mayBeProduct(tiers map[string]string, folder string) bool {
 	return folder != probeFolder
 }
 
-// findProduct sets l.product to the commands, the public packages, and every package that they import. Internal
-// packages that only tests and simulators use are thereby left out.
+// findProduct sets l.product to the commands, the public packages and the packages that they import, as far as
+// [mayBeProduct] accepts them. Internal packages that only tests and simulators use are thereby left out.
 func (l *layout) findProduct(tiers map[string]string) {
 	found := map[string]bool{}
 	var visit func(folder string)
@@ -129,8 +132,9 @@ func (l *layout) findProduct(tiers map[string]string) {
 	l.product = slices.Sorted(maps.Keys(found))
 }
 
-// usersOf returns the other packages of the product whose tests can reach a package. The nearest come first, because
-// their tests are the most likely to be about that package.
+// usersOf returns the other packages of the product that have tests and import the given package, directly or
+// indirectly, in their code or their tests. Packages with a shorter chain of imports come first, because their tests
+// are the most likely to exercise the given package.
 func (l *layout) usersOf(folder string) (users []string) {
 	distances := map[string]int{}
 	for _, user := range l.product {

@@ -40,11 +40,11 @@ func appendVerdict(file string, v verdict) error {
 	return errors.Join(json.NewEncoder(out).Encode(v), out.Close())
 }
 
-// report prints the entries that the list of survivors lacks or no longer needs, and the share of mutations that were
-// caught. It returns the number of survivors that are not listed.
+// report prints the share of mutations that the tests caught, and the lines to add to or remove from the list of known
+// survivors, which are the mutations that no test catches. It returns the number of survivors that are not listed.
 //
-// It stops at the first mutation without a verdict. A caught mutation finishes sooner than a survivor, so counting the
-// later verdicts of an interrupted run would make the share look too high.
+// It stops at the first mutation without a verdict. A caught mutation usually finishes sooner than a survivor, so
+// counting the later verdicts of an interrupted run would make the share look too high.
 func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remarks map[string]string) int {
 	var caught, harmless, open int
 	var unlisted []string

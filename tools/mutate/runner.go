@@ -19,8 +19,8 @@ const hangFactor = 4
 
 var hangMargin = cost{2 * time.Second, 30 * time.Second}
 
-// firstGroupWeight limits the total weight of the first group of tests, which run in one process. Each later group may
-// weigh as much as all earlier groups together, so the groups double in size.
+// firstGroupWeight limits the total running time, as [test.weight] estimates it, of the first group of tests that share
+// a process. Each later group may take as long as all earlier groups together, so the groups roughly double in size.
 const firstGroupWeight = 60 * time.Millisecond
 
 // A verdict records whether a mutation was caught, and by which test.
@@ -29,11 +29,11 @@ type verdict struct {
 	TestSet  string `json:",omitempty"` // the test set that caught the mutation; empty if the mutation survived
 	Test     string `json:",omitempty"`
 	Hung     bool   `json:",omitempty"`
-	Passed   int    // how many tests reached the mutation and still passed
-	Skipped  int    // how many tests would have reached the mutation, but did not fit the budget
+	Passed   int    // how many tests executed the mutated code and still passed
+	Skipped  int    // how many tests could have caught the mutation, but did not fit into --budget
 }
 
-// A runner tries the mutations of one build.
+// A runner runs tests against the selected mutations, which are all compiled into the same test binaries.
 type runner struct {
 	*options
 	module             module
@@ -88,7 +88,8 @@ func weightOf(groups [][]*test) (sum time.Duration) {
 	return sum
 }
 
-// reaching returns the tests that reach a mutation and pass without it, quickest first.
+// reaching returns the tests that a mutation could affect, quickest first. It leaves out the tests that fail without
+// any mutation.
 func (s *suite) reaching(m *mutation) ([]*test, error) {
 	tests, err := s.tests()
 	if err != nil {
@@ -101,7 +102,8 @@ func (s *suite) reaching(m *mutation) ([]*test, error) {
 	}), nil
 }
 
-// try runs groups of tests with a mutation, each group in one process.
+// try runs groups of tests with a mutation, each group in one process, until a test catches the mutation. It records
+// the result in v.
 func (s *suite) try(ctx context.Context, m *mutation, groups [][]*test, v *verdict) error {
 	for _, group := range groups {
 		for len(group) > 0 {
@@ -127,9 +129,9 @@ func (s *suite) try(ctx context.Context, m *mutation, groups [][]*test, v *verdi
 	return nil
 }
 
-// groupTests divides tests, which must be sorted by weight, into groups that each run in one process. The tests named
-// in likely come first, each in a group of its own. They are followed by as many other tests as fit the budget. It also
-// returns how many tests are left out.
+// groupTests divides tests, which must be sorted by [test.weight], into groups that each run in one process. The tests
+// named in likely come first, each in a group of its own. They are followed by as many other tests as fit the time
+// budget. groupTests also returns how many tests are left out.
 func groupTests(tests []*test, likely []string, budget time.Duration) (groups [][]*test, skipped int) {
 	var group []*test
 	var before, weight time.Duration // the total weights of the finished groups and of the current group

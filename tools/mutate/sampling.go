@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// draw returns the mutations that the options select, shuffled by the seed. A mutation's rank depends only on the seed
-// and its name, so a change of the code does not reorder the other mutations.
+// draw returns the mutations that the options select, in a pseudo-random order. It sorts them by a hash of the seed and
+// the mutation's name, so adding or removing a mutation does not reorder the other mutations.
 func (o *options) draw(ctx context.Context, root string, all []*mutation) (drawn []*mutation, err error) {
 	drawn = slices.Clone(all)
 	if o.Changed != "" {

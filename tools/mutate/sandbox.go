@@ -15,8 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Mutated code may do anything, so it runs in a sandbox of Linux namespaces. It can write only to one temporary
-// directory, and can connect only to its own loopback interface. When it exits, its child processes are killed.
+// Mutated code may do anything, so it runs in a sandbox of Linux namespaces. The file system is read-only there, apart
+// from one temporary directory, and the network has only a private loopback interface. When the sandboxed process
+// exits, its child processes are killed.
 const (
 	sandboxName      = "mutate-sandbox" // If os.Args[0] has this value, the program enters the sandbox.
 	exitNoSandbox    = 125

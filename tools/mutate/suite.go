@@ -21,7 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
-// unmutatedLimit is what one test may take without a mutation.
+// unmutatedLimit limits the CPU time and the wall-clock time of a test that runs without a mutation.
 var unmutatedLimit = cost{2 * time.Minute, 10 * time.Minute}
 
 // A test describes one test function, as measured in a run without any mutation.
@@ -41,7 +41,8 @@ func (t *test) weight() time.Duration {
 	return max(t.Cost.Processor-t.start, 0) + max(t.Cost.Elapsed-time.Second, 0)/20
 }
 
-// A suite is a test set, built with the mutations. It is built when first needed.
+// A suite is a [testSet] together with its test binary, which contains the mutations. The binary is built when it is
+// first needed.
 type suite struct {
 	testSet
 	*runner
@@ -65,7 +66,7 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 	tags := s.buildTags()
 	if s.pattern != "" {
-		tags = "slow" // An optional set runs only on request, so it may consist of slow tests.
+		tags = "slow" // This is one of [optionalTestSets], whose tests may need the build tag slow.
 	}
 	_, err := output(ctx, s.module.root, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-race="+strconv.FormatBool(s.race),
 		"-tags="+tags, "-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// catchersMax is how many tests are remembered for a function.
+// catchersMax is how many tests a [catchHistory] remembers for each mutated function.
 const catchersMax = 3
 
 // A catchHistory remembers which tests have caught which mutations. Such a test is likely to catch the same mutation

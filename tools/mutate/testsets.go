@@ -12,7 +12,7 @@ import (
 type testSet struct {
 	name    string
 	folder  string
-	pattern string   // the test to run; if empty, all tests in the folder that belong to no optional set
+	pattern string   // the test to run; if empty, all tests in the folder except those of [optionalTestSets]
 	parts   []string // subtests of the test that pattern names, to be run one by one
 	race    bool     // whether the tests are built with the race detector, for a mutation that omits a lock
 }

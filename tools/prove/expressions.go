@@ -10,7 +10,8 @@ import (
 )
 
 // A value is the symbolic result of a Go expression. It has one of three forms: an SMT term (text and sort), a struct
-// (fields), or a pointer to a row of a table (table and keys). A sort is what SMT-LIB calls a type.
+// (fields), or a pointer to a row of one of the tables in which the specification keeps its state (table and keys). A
+// sort is what SMT-LIB calls a type.
 type value struct {
 	text, sort string
 	fields     map[string]value
@@ -26,7 +27,7 @@ type translator struct {
 	versions    map[string]string                     // the SMT function for the latest value of each assigned field
 	allZero     bool                                  // whether the state is the initial state, in which every field is zero
 	symbols     int                                   // counts the generated symbols, to give each a unique name
-	notes       *formula                              // collects the hints while a formula is being translated; otherwise nil
+	notes       *formula                              // the formula being translated, which collects hints for the solvers; or nil
 	reads       func(table *types.Named, at ast.Node) // if not nil, is called for each read of a table, to reject forbidden reads
 	execution
 }
@@ -139,7 +140,7 @@ func (t *translator) evaluate(expression ast.Expr) value {
 	return value{}
 }
 
-// field reads a field of a struct or of a row.
+// field returns the value of a field of a struct, or of a row in one of the specification's state tables.
 func (t *translator) field(of value, e *ast.SelectorExpr) value {
 	if v, has := of.fields[e.Sel.Name]; has {
 		return v
@@ -161,8 +162,8 @@ func (t *translator) field(of value, e *ast.SelectorExpr) value {
 	return v
 }
 
-// ownerOf returns which code may write a table: "events" for the tables of history.go, "actions" for the tables of
-// state.go, and "" for any other table.
+// ownerOf returns which kind of method of the specification may write a table: "events" (the methods that record the
+// history) for the tables of history.go, "actions" for the tables of state.go, and "" for any other table.
 func (t *translator) ownerOf(table *types.Named) string {
 	return map[string]string{"history.go": "events", "state.go": "actions"}[t.fileOf(table.Obj().Pos())]
 }
@@ -225,7 +226,8 @@ func (v value) scalars() (all []value) {
 	return all
 }
 
-// search translates a call of filter or firstTerm, the two primitive functions that take a condition as an argument.
+// search translates a call of the specification's functions filter and firstTerm, which take a condition as an
+// argument. The result is a new constant, with an assertion that relates the constant to the condition.
 func (t *translator) search(name string, call *ast.CallExpr) value {
 	if t.notes != nil || t.inLoop {
 		t.fail(call, "%s can't be used in a formula or a loop", name)

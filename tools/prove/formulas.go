@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A formula is a translated lemma, precondition or hint.
+// A formula is a lemma, a precondition or a hint for the solvers, translated into SMT-LIB.
 type formula struct {
 	variables []value
 	body      string
@@ -51,8 +51,8 @@ func (t *translator) formula(text *ast.FuncLit, given map[string]value, goal boo
 	return f
 }
 
-// defineOrHint translates a statement if it is a short variable declaration (:=) or a hint, and reports whether it was
-// either.
+// defineOrHint translates a statement if it is a short variable declaration (:=) or a hint for the solvers, which is a
+// call of on, see, cases or using. It reports whether it has translated the statement.
 func (t *translator) defineOrHint(statement ast.Stmt) bool {
 	switch s := statement.(type) {
 	case *ast.AssignStmt:
@@ -81,8 +81,8 @@ func (t *translator) hint(call *ast.CallExpr) bool {
 		for _, v := range t.arguments(call) {
 			terms = append(terms, applications(v.text)...)
 		}
-		// A symbol with "!" is an assigned field. Such a field is defined as a macro, and a trigger can't contain a
-		// macro.
+		// A symbol with "!" stands for a field that the action has assigned. Such a symbol is defined as a macro, which
+		// a trigger can't contain, so the trigger is dropped.
 		if trigger := strings.Join(terms, " "); trigger != "" && !strings.Contains(trigger, "!") {
 			t.notes.triggers = append(t.notes.triggers, trigger)
 		}

@@ -13,9 +13,11 @@
 //
 // # What can be translated
 //
-// An action is a method of State. It may contain variable definitions, assignments to the fields of table rows, calls,
-// and if and switch statements. It may return an error, but only before it changes the state. Any other construct is
-// reported with its position in the source.
+// The specification keeps its state in tables, whose rows are structs. An action is a method of State that takes one
+// step of Raft, and its guards are the conditions under which it returns an error instead. An event is a method in
+// history.go, which actions call to record what can never be undone, such as a durable vote. An action may contain
+// variable definitions, assignments to the fields of table rows, calls, and if and switch statements. It may return an
+// error, but only before it changes the state. Any other construct is reported with its position in the source.
 //
 // The functions of log.go, set.go and tables.go are not translated. The solvers know only what axioms.go says about
 // them. The proof assumes without checking that those functions change no row, that Init leaves all rows zero, and that
@@ -187,8 +189,8 @@ func (p *prover) prove(ctx context.Context, all []obligation) error {
 	return err
 }
 
-// findModels checks that the axioms are consistent. Each solver that can find models must find a model for each control
-// that has needsModel set.
+// findModels checks that the axioms are consistent. For each obligation with needsModel set, each solver that can
+// search for models must show that the obligation's script is satisfiable.
 func (p *prover) findModels(ctx context.Context, all []obligation) error {
 	for _, o := range all {
 		for _, s := range p.solvers {

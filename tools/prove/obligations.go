@@ -15,17 +15,19 @@ import (
 type obligation struct {
 	action, name string
 	script       string
-	// A control is a sanity check rather than a goal. It asserts everything that the action's other obligations assume.
-	// If a control is unsatisfiable, those assumptions contradict each other, and the other obligations prove nothing.
+	// control marks a sanity check rather than a goal. Its script asserts everything that the action's other
+	// obligations assume. If that script is unsatisfiable, the assumptions contradict each other, and the other
+	// obligations prove nothing.
 	control bool
-	// needsModel marks a control that is simple enough for a solver to show it satisfiable. For other controls, the
-	// answer "unknown" is accepted.
+	// needsModel marks a sanity check (see control) that is simple enough for a solver to show it satisfiable. For the
+	// other sanity checks, the answer "unknown" is accepted.
 	needsModel bool
 }
 
 func (o *obligation) String() string { return o.action + ": " + o.name }
 
-// A proof collects the obligations of one action or event, of the initial state, or of the theorems.
+// A proof collects the obligations for one part of the specification: an action, an event (a method of
+// spec/history.go), the initial state, or the theorems.
 type proof struct {
 	*translator
 	action       string
@@ -53,8 +55,9 @@ func (p *proof) assume(lemmas ...lemma) {
 	}
 }
 
-// assumeHistory assumes lemmas about the history. It rejects a lemma that reads the state of a server, because these
-// lemmas are proven only for events, so an action must have no other way to falsify them.
+// assumeHistory assumes lemmas about the history, which is the record of past votes, elections and commits in
+// spec/history.go. It rejects a lemma that reads the state of a server. Only the methods of that file are proven to
+// preserve these lemmas, so an action could falsify such a lemma unnoticed by changing a server's state.
 func (p *proof) assumeHistory(lemmas ...lemma) {
 	p.reads = func(table *types.Named, at ast.Node) {
 		if p.ownerOf(table) == "actions" {
@@ -100,8 +103,8 @@ func (p *proof) prove(name string, goal *formula, known []string) {
 	}
 }
 
-// hintFor returns the hint that spec/hints.go has for a goal, or else the goal itself, which may contain hints. A hint
-// refers to the state before the action.
+// hintFor returns the hint for the solvers that spec/hints.go has for a goal. If there is none, it returns the goal
+// itself, whose own text may contain hints. A hint refers to the state before the action.
 func (p *proof) hintFor(name string, goal *formula) *formula {
 	for _, h := range p.hints {
 		if h.action != p.action || h.name != name || h.text.Type.Results != nil {
@@ -123,7 +126,8 @@ func (p *proof) hintFor(name string, goal *formula) *formula {
 	return goal
 }
 
-// finish rejects hints that no goal has used, and returns all obligations, followed by the control.
+// finish rejects hints that no goal has used. It returns the proof's obligations, followed by a sanity check that their
+// assumptions do not contradict each other.
 func (p *proof) finish() []obligation {
 	for _, h := range p.hints {
 		if h.action == p.action && h.text.Type.Results == nil && !p.hinted[h.text] {
@@ -165,8 +169,10 @@ func (s *source) theorems() []obligation {
 	return p.finish()
 }
 
-// induction returns the obligations which show that an action or an event preserves its part of the invariant. It also
-// returns the action's guards. If without is not nil, that guard is left out, to find out whether the proof needs it.
+// induction returns the obligations which show that f preserves its part of the invariant: the lemmas about servers if
+// f is an action, and the lemmas about the history if f is an event (a method of spec/history.go). It also returns the
+// guards, which are the conditions under which f returns an error. If without is not nil, that guard is left out, to
+// find out whether the proof needs it.
 func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []ast.Expr) {
 	p := newProof(s, f.Name.Name)
 	p.assumeHistory(slices.Concat(s.lemmas["historyLemmas"], s.lemmas["historyTheorems"])...)
@@ -179,7 +185,7 @@ func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []a
 	p.locals = p.run(f)
 	after := p.versions
 	p.versions = nil
-	// The preconditions are proven first, because the steps may depend on them.
+	// The preconditions are proven first, because the intermediate proof steps from spec/hints.go may depend on them.
 	for _, c := range p.preconditions {
 		p.prove(c.name, c.goal, c.known)
 	}
@@ -206,7 +212,8 @@ func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []a
 	return p.finish(), p.guards
 }
 
-// obligations returns all obligations of the proof: for the initial state, the theorems, the events and the actions.
+// obligations returns all obligations of the proof: for the initial state, the theorems, the methods of spec/history.go
+// and the actions.
 func (s *source) obligations() (all []obligation, err error) {
 	defer recoverSourceError(&err)
 	all = append(s.start(), s.theorems()...)

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/progress"
 )
 
-// writeLemmas writes spec/LEMMAS.md, which gives each axiom, lemma and theorem as an English sentence.
+// writeLemmas prints the text of spec/LEMMAS.md, which gives each axiom, lemma and theorem as an English sentence.
 func (s *source) writeLemmas(out io.Writer) {
 	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/internals/spec.md) explains the argument.\n")
 	for _, list := range lemmaLists {
@@ -27,8 +27,8 @@ func (s *source) writeLemmas(out io.Writer) {
 	}
 }
 
-// A removal is an attempt to prove an action without one of its guards. If guard is nil, the action keeps all its
-// guards, which serves as the baseline.
+// A removal is an attempt to prove an action without one of its guards, which are the conditions under which the action
+// returns an error. If guard is nil, the action keeps all its guards, which serves as the baseline.
 type removal struct {
 	action      string
 	guard       ast.Expr
@@ -52,7 +52,8 @@ func (s *source) removals(wanted func(action string) bool) (all []removal, err e
 	return all, nil
 }
 
-// removeGuards writes spec/GUARDS.md, which shows for each guard the first obligation that can't be proven without it.
+// removeGuards repeats the proof of each selected action with one guard left out at a time. It prints the text of
+// spec/GUARDS.md, which shows for each guard the first obligation that can't be proven without that guard.
 func (p *prover) removeGuards(ctx context.Context, text *source) error {
 	all, err := text.removals(p.only.MatchString)
 	if err != nil {

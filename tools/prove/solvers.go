@@ -30,8 +30,9 @@ type solver struct {
 	spent   atomic.Int64 // the CPU time that the solver has used, in nanoseconds
 }
 
-// controlShare divides the work limit for a control. A control should not be refutable, so the solver usually works on
-// it until the limit, which would waste time if the limit were high.
+// controlShare divides the solver's work limit for a sanity check (see obligation.control). The script of such a check
+// should be satisfiable, so the solver usually searches in vain until the limit, which would waste time if the limit
+// were high.
 const controlShare = 10
 
 // findSolver returns an installed solver.

@@ -20,8 +20,8 @@ var primitiveFiles = []string{"log.go", "set.go", "tables.go"}
 // zero, and the others may change the state of servers only by calling an action.
 var notActions = []string{"Audit", "Entry", "Init", "InitAudited", "Persist", "View"}
 
-// assumptions names the two axioms about a new log entry. Unlike the other axioms, they are stated in the event that
-// creates the entry.
+// assumptions names the two axioms about a new log entry. Unlike the other axioms, they are stated in recordEntry in
+// spec/history.go, which creates the entry.
 var assumptions = []string{"a new entry is as it was ordered", "nothing is between a log and its new entry"}
 
 // lemmaLists names the variables of package spec that hold lemmas, each with its heading in spec/LEMMAS.md.
@@ -45,10 +45,11 @@ type source struct {
 	actions   []*ast.FuncDecl
 }
 
-// A lemma is a named formula from package spec. The same type also represents a hint.
+// A lemma is a named formula from package spec. The same type also represents a hint for the solvers from
+// spec/hints.go.
 type lemma struct {
 	name, says string
-	action     string // for a hint: the action to whose proof the hint applies
+	action     string // for a hint: the method of the specification to whose proof the hint applies
 	text       *ast.FuncLit
 }
 

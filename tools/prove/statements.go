@@ -10,13 +10,14 @@ import (
 	"strings"
 )
 
-// An execution is the state of the symbolic execution of an action or an event.
+// An execution holds what the translator has collected while it steps through one method of the specification, such as
+// the facts that hold at the current statement and the preconditions that must be proven.
 type execution struct {
-	known         []string       // the facts that hold here: the guards passed so far, and what was required or assumed
+	known         []string       // the facts that hold here: the negated guards, and the formulas of require and assume
 	preconditions []precondition // the calls of require so far, each of which must be proven
 	guards        []ast.Expr     // the conditions under which the action returns an error
 	without       ast.Expr       // a guard to leave out, or nil
-	proving       *ast.FuncDecl  // the action or event that is being executed
+	proving       *ast.FuncDecl  // the method of the specification that is being executed
 
 	inEvent, inAudit, inLoop bool
 }
@@ -28,11 +29,13 @@ type precondition struct {
 	known []string
 }
 
-// row is the variable for a table's first key in the definition of an assigned field. A loop over all logs uses it as
-// the loop variable, so that one assignment covers every row.
+// row is the SMT parameter that stands for a table's first key when [translator.assigner] defines the new value of a
+// field as a function of the keys. A loop over all logs uses this parameter as its loop variable, so that a single
+// definition covers the assignments of all iterations.
 var row = value{text: "key0?", sort: "Log"}
 
-// run executes an action or an event symbolically, with arbitrary arguments, and returns its variables by name.
+// run executes a method of the specification symbolically, with arbitrary arguments, and returns the method's
+// parameters and local variables by name.
 func (t *translator) run(f *ast.FuncDecl) map[string]value {
 	t.proving = f
 	t.inEvent = slices.Contains(t.events, f)
@@ -75,7 +78,8 @@ func (t *translator) variablesOf(f *ast.FuncDecl) map[string]value {
 	return all
 }
 
-// execute executes statements symbolically. The SMT term reached is the path condition, under which the statements run.
+// execute translates statements in order, and records their effects on the symbolic state. The parameter reached is the
+// path condition: an SMT term that is true exactly when the statements run.
 func (t *translator) execute(statements []ast.Stmt, reached string) {
 	for _, statement := range statements {
 		switch s := statement.(type) {
@@ -90,7 +94,8 @@ func (t *translator) execute(statements []ast.Stmt, reached string) {
 		case *ast.ExprStmt:
 			t.perform(as[*ast.CallExpr](t.source, s.X), reached)
 		case *ast.RangeStmt:
-			// The loop may write only witnesses, so no theorem about servers depends on the order of its iterations.
+			// The loop may write only witnesses (ghost state for the proof), so no theorem about servers depends on the
+			// order of its iterations.
 			if !t.inAudit || t.inLoop || types.ExprString(s.X) != "s.logs()" {
 				t.fail(s, "the only loop that can be translated is one over s.logs() that writes witnesses")
 			}
@@ -176,7 +181,8 @@ func (t *translator) assignAll(s *ast.AssignStmt, reached string) {
 	}
 }
 
-// assigner returns the function that assigns to a variable or to a field of a row.
+// assigner returns a function that assigns a value to left, which is a local variable or a field of a row in a state
+// table.
 func (t *translator) assigner(left ast.Expr, reached string) func(value) {
 	sort := t.sortOf(t.info.TypeOf(left), left)
 	if name, local := left.(*ast.Ident); local && !t.inAudit {
@@ -210,7 +216,8 @@ func (t *translator) assigner(left ast.Expr, reached string) func(value) {
 	}
 }
 
-// perform executes a call that has no result: require, assume, an event, or a helper function, which is inlined.
+// perform executes a call that has no result. A call of require or assume adds a fact. Any other function, such as an
+// event (a method of spec/history.go), is inlined.
 func (t *translator) perform(call *ast.CallExpr, reached string) {
 	name, f := t.callee(call)
 	switch {
@@ -244,8 +251,8 @@ func (t *translator) perform(call *ast.CallExpr, reached string) {
 	t.inEvent = true
 	t.execute(f.Body.List, reached)
 	t.inEvent = false
-	// The steps (intermediate results) of the event's own proof follow from its preconditions, so the caller may assume
-	// them.
+	// The called method has its own proof, which derives intermediate results (steps) from the method's preconditions.
+	// The caller must prove those preconditions, so it may assume the steps that have no variables.
 	after := t.versions
 	reads := t.reads
 	t.versions = before

@@ -10,7 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// imageUID is the image's unprivileged UID, chosen to match no user on the host.
+// imageUID is the unprivileged UID that the container runs as. It is high so that it is unlikely to belong to a user on
+// the host.
 const imageUID = 65532
 
 // The following types are from the OCI image specification
@@ -69,9 +70,9 @@ type dockerManifest struct {
 
 const mediaType = "application/vnd.oci.image."
 
-// image builds an OCI layout archive that older versions of Docker can load
-// too. It holds only the program, its licences and SBOM, and an empty data
-// directory, so nothing else can be attacked or go out of date.
+// image builds a container image as an OCI layout archive that older versions of Docker can load too. The image holds
+// only the binary, its licences and SBOM, and an empty data directory, so it has no shell or system packages that would
+// need security updates.
 func (r *release) image(p platform, contents files) ([]byte, error) {
 	layer, err := pack(append(slices.Clone(contents), file{name: "data/"}), r.date)
 	if err != nil {

@@ -7,8 +7,8 @@
 //	docker load --input dist/driftless-*-linux-amd64-image.tar
 //	cd dist && sha256sum --check SHA256SUMS
 //
-// It needs only Go and git. The build is reproducible: no output depends on
-// the machine, the clock, the path or the user.
+// It needs only Go and git. The build is reproducible: with the same version of Go, no output depends on the machine,
+// the clock, the path or the user.
 //
 // # How to make a release
 //
@@ -26,7 +26,8 @@
 //  6. Write the next number with -dev into VERSION, update the other files as in step 1, add the release to
 //     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then, every build of main
 //     reports the released version.
-//  7. Run "go run ./tools/compat --release newest". It asks for a plan for each new kind of command in the manual.
+//  7. Run "go run ./tools/compat --release newest". If a new kind of command in the manual fails for lack of setup,
+//     add that setup to tools/compat/manualplans.go.
 package main
 
 import (
@@ -109,8 +110,8 @@ func (o *options) platforms() []platform {
 	return chosen
 }
 
-// build builds a clone's current commit. It publishes the files only when all
-// are complete.
+// build builds the artifacts from the current commit of the repository at from. It moves the files into the output
+// directory only when all of them are complete.
 func (o *options) build(ctx context.Context, from string) error {
 	source, err := os.MkdirTemp("", "driftless-release-")
 	if err != nil {

@@ -60,8 +60,9 @@ func checkOut(ctx context.Context, from, source string) (*release, error) {
 	return r, r.tag(ctx, top)
 }
 
-// tag gives the clone the release's tag and no other. Go embeds the tag in the
-// binary, so other tags would break reproducibility.
+// tag gives the clone the release's tag, unless the commit is a development version. The clone has no other tags,
+// because Go embeds the commit's tag in the binary, so other tags would break reproducibility. It returns an error if
+// the commit's version tags in the repository at top disagree with the file VERSION.
 func (r *release) tag(ctx context.Context, top string) error {
 	printed, err := outputOf(ctx, top, "git", "tag", "--points-at", "HEAD", "--list", "v[0-9]*")
 	if err != nil {

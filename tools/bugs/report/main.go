@@ -1,5 +1,6 @@
-// Command report explains the first seed that fails, for bugs --explain. It contains only
-// the simulator, so that it builds in seconds.
+// Command report runs the simulator with the seeded bug that it was built with, and writes an HTML report about a seed
+// that fails. "tools/bugs --explain" builds and runs it. It is separate from tools/bugs/trial so that less code has to
+// be built.
 package main
 
 import (
@@ -19,8 +20,9 @@ import (
 const (
 	seeds      = 10_000
 	shrinkTime = 3 * time.Second
-	// symptomShrinkTime applies to bugs that name a symptom. Their headers also name a seed that shrinks quickly. The
-	// limit is generous, so that shrinking finishes even on a busy computer and the report is always the same.
+	// symptomShrinkTime replaces shrinkTime for a bug whose header names a symptom, which is the client-visible
+	// invariant that the report must show. The limit is generous, so that shrinking the failure can finish even on a
+	// busy computer, because the report would otherwise differ between runs.
 	symptomShrinkTime = time.Minute
 )
 

@@ -1,6 +1,6 @@
 // Command trial searches for a seeded bug that it was built with. It runs the simulator, the scenarios of the
-// conformance suite and the explorer, until an oracle detects the bug or the CPU budget is spent. It prints each
-// finding as a line of JSON, and ends with a line that has the totals.
+// conformance suite and the state-space explorer, until one of their checks (an oracle) detects the bug or the CPU
+// budget is spent. It prints each finding as a line of JSON, and ends with a line that has the totals.
 package main
 
 import (
@@ -34,7 +34,7 @@ type finding struct {
 	Seed       uint64  `json:"seed,omitempty"`         // the simulator's seed that failed, or 0
 	Seeds      uint64  `json:"seeds"`                  // how many seeds have run so far
 	CPUSeconds float64 `json:"cpu_seconds"`            // the CPU time used so far
-	Steps      int     `json:"shrunk_steps,omitempty"` // in the last line: the length of the shrunk failure
+	Steps      int     `json:"shrunk_steps,omitempty"` // in the last line: the number of actions in the shrunk failing run
 	Over       bool    `json:"over,omitempty"`         // marks the last line
 
 	result *sim.Result // the failed run, kept for shrinking; nil unless a seed of the simulator failed
@@ -45,18 +45,18 @@ type trial struct {
 	budget   time.Duration // the CPU time for the whole search
 	outcomes bool          // whether to check only what clients can observe
 	wanted   []string      // the invariants whose violation ends the search; nil means any invariant
-	grace    time.Duration // how much CPU time the search continues after a finding that is not wanted
+	grace    time.Duration // the CPU time that remains after the first finding, if its invariant is not in wanted
 	only     uint64        // if not 0, the only seed to run
 	skip     []uint64      // seeds to ignore, because they also fail without the bug
 	shrink   time.Duration // the time limit for shrinking the failure
-	baseline bool          // whether to run only the scenarios and the explorer
+	baseline bool          // whether to run only the conformance suite and the state-space explorer
 
 	lock         sync.Mutex
 	seeds        uint64        // how many seeds have run so far
 	firstFinding time.Duration // the CPU time at the first finding, or 0
 	over         bool          // whether a wanted invariant has been violated
 	rules        []string      // the invariants that have been reported, so that each is reported only once
-	failed       *sim.Result   // the run to shrink: the wanted finding's run, or else the first finding's
+	failed       *sim.Result   // the run to shrink: the run that ended the search, or else the first finding's run
 	workBegan    atomic.Int64  // the CPU time at the last call of resetWatchdog, or 0 while the watchdog is paused
 }
 
@@ -85,8 +85,9 @@ func main() {
 	t.end()
 }
 
-// run searches with each part of the harness in turn. The simulator finds the most bugs, so it gets the first quarter
-// of the budget. The scenarios and the explorer follow, and the simulator uses whatever budget remains.
+// run searches for the bug. The simulator finds the most bugs, so it runs first, for a quarter of the budget. The
+// conformance suite and the state-space explorer follow, unless -outcomes is set, and then the simulator uses the rest
+// of the budget. The flags -seed and -baseline select a shorter search instead.
 func (t *trial) run() {
 	if t.only != 0 {
 		t.simulate(t.only, t.only, t.budget)
@@ -115,7 +116,8 @@ func (t *trial) done(budget time.Duration) bool {
 	return t.over || now >= budget || (t.firstFinding != 0 && now >= t.firstFinding+t.grace)
 }
 
-// report prints a finding, unless its invariant was reported before. A wanted finding ends the search.
+// report prints a finding, unless its invariant was reported before or the search is over. The finding ends the search
+// if t.wanted lists its invariant or is nil.
 func (t *trial) report(f finding) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
@@ -224,7 +226,8 @@ func (t *trial) expand(seed uint64) sim.Options {
 	return options
 }
 
-// runScenarios runs the scenarios of the conformance suite with two seeds, on both kinds of simulated store.
+// runScenarios runs the scenarios of the conformance suite with the seeds 1 and 2, on [sim.BlockStore] and on
+// [sim.QueueStore].
 func (t *trial) runScenarios() {
 	for seed := uint64(1); seed <= 2; seed++ {
 		for _, store := range []sim.StoreKind{sim.BlockStore, sim.QueueStore} {
@@ -238,8 +241,8 @@ func (t *trial) runScenarios() {
 	}
 }
 
-// runScenario runs one scenario. If a simulator oracle ended it, the finding names that
-// oracle.
+// runScenario runs one scenario, and reports a finding if the scenario fails. If the cause is a violated invariant of
+// the simulator, the finding also names that invariant.
 func (t *trial) runScenario(r sim.Runner, scenario *contract.Scenario) {
 	if scenario.Missing(r) != "" {
 		return

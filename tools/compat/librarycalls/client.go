@@ -17,7 +17,7 @@ func init() {
 func (s *scenario) startClient(address string) *client.Client {
 	c, err := client.New(&client.Config{Servers: []string{address}})
 	s.must("client.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = c.Close() }) // A scenario that tests Close calls it explicitly.
+	s.cleanups = append(s.cleanups, func() { _ = c.Close() }) // The error is ignored, because this call only cleans up.
 	return c
 }
 
@@ -48,8 +48,8 @@ func (s *scenario) noteEvent(call string, events iter.Seq2[client.Event, error])
 	s.note(call, err, itemText(event.Item), event.Deleted)
 }
 
-// clientLifecycle tests a client's edge cases, and its behaviour after Close. Ordinary reads and writes are covered by the
-// check "sessions", which also mixes clients and servers of different releases.
+// clientLifecycle tests a client's edge cases, and its behaviour after Close. Ordinary reads and writes are left to
+// tools/compat/sessions.go, which also mixes clients and servers of different releases.
 func clientLifecycle(s *scenario) {
 	c := s.startStore("a", "b")
 	s.note("Put of the longest key and value", errorOf(c.Put(s.ctx, strings.Repeat("k", 1024), make([]byte, 1<<20))))
@@ -61,7 +61,7 @@ func clientLifecycle(s *scenario) {
 	page, err := c.Range(s.ctx, client.Range{Limit: -1, KeysOnly: true})
 	s.note("Range with a negative limit", err, len(page.Items), page.More, page.Revision)
 	s.noteEvent("Watch from the beginning", c.Watch(s.ctx, "b", 0))
-	s.noteEvent("Watch after a future revision", c.Watch(s.briefly(), "", 1<<30)) // Release 0.6.0 waits for the revision.
+	s.noteEvent("Watch after a future revision", c.Watch(s.briefly(), "", 1<<30)) // This call blocks in release 0.6.0.
 	s.note("Cluster with a refused request", c.Cluster(s.ctx, func(leader api.ClusterClient) error {
 		return errorOf(leader.Promote(s.ctx, &api.PromoteRequest{Id: 9}))
 	}))

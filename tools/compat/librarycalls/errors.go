@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// sentinels are the errors that applications test for with errors.Is. Each since*.go file adds the errors that its
-// release introduced.
+// sentinels are errors that applications test for with errors.Is. The since*.go files add errors that release 0.6.0
+// lacks.
 var sentinels = map[string]error{
 	"context.Canceled":           context.Canceled,
 	"context.DeadlineExceeded":   context.DeadlineExceeded,
@@ -31,7 +31,8 @@ var sentinels = map[string]error{
 	"server.ErrTooLarge":         server.ErrTooLarge,
 }
 
-// describe returns what a program can learn from an error without reading its message. It leaves out zero values.
+// describe returns a text with an error's types, main fields and matching sentinels, which are what a program can test
+// without parsing the message. Most fields are left out if they are zero.
 func describe(err error) string {
 	facts := []string{"error"}
 	add := func(holds bool, format string, values ...any) {

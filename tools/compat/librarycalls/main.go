@@ -6,8 +6,8 @@
 // The servers keep their data below DIRECTORY, and listen in SUBNET, which is the first three octets of a loopback
 // address. The exit code is 1 if a scenario could not be set up.
 //
-// Each since*.go file has the calls that one release added, and a build tag such as before0.8.0 excludes that file. The
-// other files use only the API of 0.6.0.
+// Each since*.go file has calls that need at least the release in the file's name, and a build tag such as before0.8.0
+// excludes that file. The other files use only the API of 0.6.0.
 //
 // Every run must print the same lines, however busy the machine is. A scenario must therefore not print error messages,
 // times or log indexes, and must avoid calls whose outcome depends on a race, for example between an election and a

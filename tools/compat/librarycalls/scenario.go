@@ -16,8 +16,8 @@ const (
 	scenarioTimeout = 3 * time.Minute
 	// briefTimeout ends a call that would otherwise wait forever. It is long enough for the call to reach its server.
 	briefTimeout = 5 * time.Second
-	// firstPort is the base from which a scenario allocates ports. With service.Config.Members, a peer port is 100
-	// below its client port, so the range below firstPort stays free.
+	// firstPort is the number above which a scenario allocates ports. No lower port is allocated, because with
+	// service.Config.Members a server listens for peers on the port that is 100 below its client port.
 	firstPort = 7400
 )
 
@@ -91,7 +91,7 @@ func (s *scenario) newAddress() string {
 func (s *scenario) newListener() net.Listener {
 	listener, err := net.Listen("tcp", s.newAddress())
 	s.must("listen", err)
-	s.cleanups = append(s.cleanups, func() { _ = listener.Close() }) // A server may have closed the listener.
+	s.cleanups = append(s.cleanups, func() { _ = listener.Close() }) // The error is ignored, because a server may have closed the listener.
 	return listener
 }
 

@@ -35,13 +35,13 @@ func onlyVoter() *raft.Configuration {
 	return c
 }
 
-// addition returns the command that adds to the first register.
+// addition returns a command of the register state machine that adds value to register 0.
 func addition(value uint64) []byte {
 	command := make([]byte, register.CommandBytes)
 	return command[:register.PutAdd(command, 0, value)]
 }
 
-// registerQuery returns the query for the first register.
+// registerQuery returns a query of the register state machine that reads register 0.
 func registerQuery() []byte {
 	query := make([]byte, register.CommandBytes)
 	return query[:register.PutRead(query, 0)]
@@ -72,7 +72,7 @@ func (s *scenario) startServer(config *server.Config) *node {
 	machine := new(register.Machine)
 	started, err := server.New(config, machine)
 	s.must("server.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // A scenario that tests Close calls it explicitly.
+	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // The error is ignored, because this call only cleans up.
 	return &node{started, config, machine}
 }
 
@@ -96,7 +96,7 @@ func (s *scenario) statusOf(n *node) *server.Status {
 	return &status
 }
 
-// noteRead records a read of the first register.
+// noteRead reads register 0 of a server's state machine in the given mode, and records the outcome.
 func (s *scenario) noteRead(call string, n *node, mode raft.ReadMode) {
 	var value uint64
 	err := n.Read(s.ctx, mode, func() { value = valueOf(n.machine.Query(registerQuery())) })
@@ -164,7 +164,7 @@ func serverSettings(s *scenario) {
 func emptyServer(s *scenario) {
 	n := s.startServer(s.serverConfig())
 	s.note("Status", nil, s.statusOf(n).Identity.Cluster, s.statusOf(n).Leader.ID)
-	s.note("Propose", errorOf(n.Propose(s.briefly(), addition(1)))) // Release 0.6.0 leaves the command unanswered.
+	s.note("Propose", errorOf(n.Propose(s.briefly(), addition(1)))) // The timeout is short, because this call blocks in release 0.6.0.
 	s.noteRead("Read", n, raft.Linearizable)
 	s.note("Change", n.Change(s.ctx, onlyVoter()))
 	s.note("Compact", n.Compact(s.ctx))

@@ -20,7 +20,7 @@ func (s *scenario) serviceConfig() *service.Config {
 func (s *scenario) startService(config *service.Config) *service.Service {
 	started, err := service.New(config)
 	s.must("service.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // A scenario that tests Close calls it explicitly.
+	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // The error is ignored, because this call only cleans up.
 	return started
 }
 

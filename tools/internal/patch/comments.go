@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A hunk whose lines no longer match a Go file may still match the file's code. This file applies such a hunk, so that
-// rewording a comment breaks no diff.
+// After a comment in a Go file is reworded, a hunk that quotes the comment no longer matches the file exactly. The
+// functions below match such a hunk by its code alone, so that rewording a comment breaks no diff.
 
 // codeOf returns the tokens of a line without its comment, or "" if the line is blank or only a comment. Spacing is
 // ignored too, because gofmt may realign a line when a neighbouring comment changes. A directive such as //go:build

@@ -1,6 +1,6 @@
 // Command trial tests the Raft core that it was built with. It first replays the failure that is saved in a lab's
-// directory, and then runs the simulator with many seeds. If a run fails, it saves that run's tape and report in the
-// directory.
+// directory, and then runs the simulator with many seeds. If a run fails, it saves a recording of that run (a tape) and
+// an HTML report in the directory.
 package main
 
 import (
@@ -70,8 +70,8 @@ func judge(directory string, seeds uint64) (*sim.Failure, error) {
 	return failure, write(filepath.Join(directory, "report.html"), report.Write)
 }
 
-// repeat replays the tape of an earlier failure. It returns a nil tape if the file does not exist, and a nil failure if
-// the run now passes.
+// repeat replays the recording (tape) of an earlier failure. It returns a nil tape if the file does not exist, and a
+// nil failure if the run now passes.
 func repeat(name string) (*trace.Tape, *sim.Failure, error) {
 	recorded, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -91,7 +91,8 @@ func repeat(name string) (*trace.Tape, *sim.Failure, error) {
 	return tape, replayed.Failure, nil
 }
 
-// search runs seeds until a run fails, shrinks that run, and returns its tape. The tape is nil if all seeds pass.
+// search runs seeds until a run fails, shrinks that run, and returns its recording (tape). The tape is nil if all seeds
+// pass.
 func search(seeds uint64) (*trace.Tape, *sim.Failure, error) {
 	fmt.Fprintf(os.Stderr, "Running up to %d seeds …\n", seeds)
 	bar := progress.New(os.Stderr, seeds, "seeds")

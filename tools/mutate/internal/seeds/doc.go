@@ -1,3 +1,3 @@
-// Package seeds runs blocks of the simulator's seeds as subtests, so that tools/mutate can run only the blocks that
-// execute the mutated code.
+// Package seeds runs the simulator in subtests, each with its own range of seeds, so that tools/mutate can run only the
+// subtests that execute the mutated code.
 package seeds

@@ -1,6 +1,6 @@
-// Package switches is called by mutated code to learn whether a mutation is switched on. The code asks only when the
-// mutation would change a value or skip a statement, which is called reaching the mutation. A test that runs without
-// any mutation can therefore record which mutations could affect it.
+// Package switches is called by mutated code to learn whether a mutation is switched on. The code calls [On] only when
+// the mutation would change a value or skip a statement, and a test that causes such a call is said to reach the
+// mutation. A test that runs without any mutation can therefore record which mutations could affect it.
 package switches
 
 import (
@@ -63,7 +63,7 @@ func Equal[T cmp.Ordered](number int, a, b T) bool { return a == b || (a > b && 
 // Unequal is a != b, or a > b if mutated.
 func Unequal[T cmp.Ordered](number int, a, b T) bool { return a > b || (a < b && !On(number)) }
 
-// Min is min, or max if mutated.
+// Min returns the smallest of its values, or the largest if the mutation with the given number is switched on.
 func Min[T cmp.Ordered](number int, first T, others ...T) T {
 	least, greatest := extremes(first, others)
 	if least != greatest && On(number) {
@@ -72,7 +72,7 @@ func Min[T cmp.Ordered](number int, first T, others ...T) T {
 	return least
 }
 
-// Max is max, or min if mutated.
+// Max returns the largest of its values, or the smallest if the mutation with the given number is switched on.
 func Max[T cmp.Ordered](number int, first T, others ...T) T {
 	least, greatest := extremes(first, others)
 	if least != greatest && On(number) {
