@@ -18,10 +18,10 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// The simulated operator has a runbook with the steps that `cluster status` advises for each kind of finding. A run thus tests that
-// the status reports the right findings for the right servers, and that the advised steps are safe and sufficient.
+// The simulated operator has a runbook, which maps kinds of finding to the steps that `cluster status` advises. A run thus
+// tests that the status reports the right findings for the right servers, and that the advised steps are safe and sufficient.
 
-// recoveryDelay is how long the status must stay unchanged before the operator resorts to disaster recovery.
+// recoveryDelay is how long the status's summary must stay unchanged before the operator resorts to disaster recovery.
 const recoveryDelay = 4 * time.Second
 
 // A step is one action of the runbook. It reports whether it found anything to do.
@@ -64,7 +64,7 @@ var (
 		problems.Removed.Name:            {(*damagedCluster).stopStrays},
 	}
 
-	// lingeringFindings are caused by a seed's own workload and settings, or describe faults that have already ended.
+	// lingeringFindings may outlast a repair, because a seed's workload or settings cause them, or they describe faults that have ended.
 	lingeringFindings = []string{
 		problems.NearQuota.Name, problems.OtherRules.Name, clusterview.UnequalSetting, clusterview.RestartLoop,
 		protocol.SlowDisk, protocol.SlowLink, protocol.SlowMachine,
@@ -137,7 +137,8 @@ func everywhere(what repairAction) step {
 	return func(w *damagedCluster, _ *clusterview.Finding) bool { return w.do(what, w.Machines) }
 }
 
-// startServers starts the servers of a finding. If a server stays down, it repairs the disk, as the server's log would advise.
+// startServers starts the stopped servers that a finding names. If there is none to start, it repairs the disks
+// of the named servers that don't respond, as their logs would advise.
 func (c *damagedCluster) startServers(f *clusterview.Finding) bool {
 	runs := func(m *world.Machine) bool { return errorOf(m.Metrics()) == nil }
 	return c.do(startServer, c.machinesOf(f)) || c.do(fixDisk, slices.DeleteFunc(c.machinesOf(f), runs))
@@ -245,7 +246,8 @@ func (f *fault) watermarks() watermarks {
 	return watermarks{revision: f.Model.CurrentState().Revision, release: release}
 }
 
-// checkWatermarks fails the run if the status presents outdated values as current, or bases its next step on them.
+// checkWatermarks fails the run if the status shows lower watermarks than the cluster had before the damage,
+// unless the status is marked as outdated and suggests no next step.
 func (c *damagedCluster) checkWatermarks(now *clusterview.Status) {
 	got, least := watermarks{now.Revision, now.Release, now.MachineVersion}, c.before
 	isOld := got.revision < least.revision || got.release < least.release || got.version < least.version

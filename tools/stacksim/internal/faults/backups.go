@@ -195,14 +195,14 @@ func (f *fault) restoreOf(b backup) creation {
 	return c
 }
 
-// fitQuota raises the quota of servers that start later until the backup fits, as the restore command advises.
+// fitQuota raises the plan's quota so that the backup fits, as the restore command advises. Servers use the new quota at their next start.
 func (f *fault) fitQuota(b backup) {
 	if quota := &f.Plan.Cluster.QuotaBytes; *quota > 0 {
 		*quota = max(*quota, int64(len(b.content)))
 	}
 }
 
-// restore takes a backup, destroys the cluster a while later, and restores the backup into a new cluster.
+// restore takes a backup, destroys the cluster a while later, and creates a new cluster from that backup or sometimes an empty backup.
 func (f *fault) restore() {
 	backup := f.takeBackup("")
 	if backup.OfStore && f.oneIn(5) {

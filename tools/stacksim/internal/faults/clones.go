@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// clone starts a copy of a running server on the spare machine. According to docs/reference/limits.md, the copy must not take part
-// while the peers are connected to the original, and must stop once the peers know that its data is outdated.
+// clone starts a copy of a running server on the spare machine. The copy must not follow a leader while the
+// peers are connected to the original, and must stop once the peers know that the copy's data is outdated.
 func (f *fault) clone() {
 	original, copied := f.servers[0], f.Spare()
 	f.reconnectPeers(original)

@@ -21,7 +21,7 @@ type creation struct {
 	name      string
 	begins    model.Origin
 	keyByKey  bool
-	continues bool // Running the command again resumes it, wherever it was interrupted.
+	continues bool // If the command was interrupted, running it again resumes the creation.
 	do        func(context.Context, *operator.Session, []operator.Server) error
 }
 
@@ -109,7 +109,7 @@ func (f *fault) create(c creation) {
 			f.rejoin(m)
 		}
 	}
-	// Wipe a server, so that the second operator's stalled command finds an empty server again.
+	// Wipe a server, to test that the second operator's stalled creation command does no harm when it finds an empty server.
 	if f.secondCommands > 0 && len(f.Members()) >= 3 && f.oneIn(2) {
 		f.AwaitHealth()
 		m := plan.OneOf(f.random, f.Members()...)
@@ -125,7 +125,7 @@ type creationProgress int
 const (
 	creationUnfinished creationProgress = iota // The command can be retried, or a server does not answer.
 	creationServing                            // A majority of the servers have formed a cluster that serves.
-	creationStuck                              // The command advises starting over with empty directories.
+	creationStuck                              // The cluster exists on only some servers, and can't serve.
 )
 
 func (f *fault) progress() creationProgress {
@@ -151,8 +151,8 @@ func (f *fault) progress() creationProgress {
 // lastAnswerTime is how long clients need to process the responses that they have already received.
 const lastAnswerTime = 500 * time.Millisecond
 
-// loseCluster destroys all servers, and starts empty servers at the initial addresses. It calls save before it wipes the disks.
-// That function may read the disks, and returns the data with which the next cluster will begin.
+// loseCluster destroys all servers, and starts empty servers at the initial addresses. Before it wipes the
+// disks, it calls save, which may read the disks and returns the data with which the next cluster will begin.
 func (f *fault) loseCluster(save func() model.Origin) {
 	f.awaitSecondOperators()
 	f.Result.Events["clusters replaced"]++

@@ -57,7 +57,7 @@ func (f *fault) leaveDamage() {
 	f.AwaitHealth()
 	members, lossOneIn := f.Members(), plan.OneOf(f.random, 1, 2, 2, 4)
 	for turn, i := range f.random.Perm(len(members)) {
-		// A replacement needs a majority, which is certain only before any other damage.
+		// revertReplacement needs a working majority, so it is used only as the first damage.
 		if m := members[i]; m != f.servers[0] && turn == 0 && f.oneIn(6) {
 			w.losses++
 			w.revertReplacement(m)
@@ -151,8 +151,8 @@ func (c *damagedCluster) beginRemoving(m *world.Machine) {
 	c.abandon("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, m.ID)) })
 }
 
-// abandon starts a membership command that its operator may kill before it finishes. It returns after a random number of
-// configuration changes, so that the next damage can hit the command halfway.
+// abandon starts a membership command in the background, which may be cancelled before it finishes. It returns after
+// up to three configuration changes, or when the command ends, so that the next damage can hit the command halfway.
 func (c *damagedCluster) abandon(name string, do procedure) {
 	running, giveUp := context.WithTimeout(context.Background(), c.upTo(time.Second, 4*time.Second, 4*time.Second))
 	defer time.AfterFunc(c.upTo(time.Millisecond, 4*time.Second), giveUp)

@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// causes maps each kind of fault to the cause that `driftless explain` should report for it.
+// causes maps each kind of fault in a plan for --diagnose to the cause that `driftless explain` should report for it.
 var causes = map[plan.Kind]incidents.Cause{
 	plan.Crash: incidents.Crash, plan.PowerCut: incidents.Crash, plan.Restart: incidents.Restart,
 	plan.Pause: incidents.Pause, plan.Suspend: incidents.Pause,
@@ -32,14 +32,15 @@ var causes = map[plan.Kind]incidents.Cause{
 	plan.WrongAddress: incidents.WrongAddress,
 }
 
-// sideEffects are the crashes and restarts that a fault involves. Reporting a side effect is not wrong, but misses the fault.
+// sideEffects maps a kind of fault to the crash or restart that it involves. A diagnosis that names only the
+// side effect is graded as incomplete instead of wrong.
 var sideEffects = map[plan.Kind]incidents.Cause{
 	plan.WipedDisk: incidents.Crash, plan.CrashLoop: incidents.Crash,
 	plan.WrongCertificate: incidents.Restart, plan.WrongPeerAddress: incidents.Restart, plan.WrongAddress: incidents.Restart,
 }
 
 const (
-	// noticedFrom is how long a request must take for a client to notice a fault.
+	// noticedFrom is the duration from which a successful request counts as slow, and so as an outage that a client has noticed.
 	noticedFrom    = 400 * time.Millisecond
 	monitorTimeout = 2 * time.Second
 	// clockSlack is the tolerance for comparing times, because the recordings may end a little before they are read.
@@ -75,7 +76,8 @@ func (in *injector) monitorRequests(send func() error) (stop func()) {
 	}
 }
 
-// beginDiagnosis starts a client that writes steadily. The returned function explains the recordings, and grades the diagnosis.
+// beginDiagnosis starts a client that writes steadily. The returned function analyzes the servers' flight
+// recordings as `driftless explain` does, and compares the reported incidents with the injected faults.
 func (in *injector) beginDiagnosis() (end func()) {
 	in.clients.AwaitService()
 	stop := in.monitorRequests(func() error { return in.clients.Put("steady", in.Plan.Load.ValueBytes, monitorTimeout) })
@@ -99,7 +101,8 @@ func (in *injector) beginDiagnosis() (end func()) {
 	}
 }
 
-// denied describes each noticed outage that overlaps no incident with an effect on clients. The run began at the time zero.
+// denied returns a description of each outage that a client noticed, but during which no reported incident
+// affected clients. The argument zero is the wall-clock time at which the run began.
 func denied(noticed []noticedOutage, found []*incidents.Incident, zero time.Time) (all []string) {
 	for _, t := range noticed {
 		admits := func(i *incidents.Incident) bool {
@@ -114,7 +117,7 @@ func denied(noticed []noticedOutage, found []*incidents.Incident, zero time.Time
 	return all
 }
 
-// grade rates a diagnosis as wrong if it names a cause or server that was not hit, and as incomplete if it omits a fault.
+// grade rates a diagnosis as wrong if it names a cause and server that match no injected fault, and as incomplete if it omits a fault.
 func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
 	injected, named := in.Result.Injections, map[int]bool{}
 	d := &result.Diagnosis{Case: []string{result.NoFault, "one fault, unnoticed", result.TwoFaults}[len(injected)], Grade: result.Right}

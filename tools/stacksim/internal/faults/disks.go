@@ -92,9 +92,8 @@ func (f *fault) awaitRefusal(m *world.Machine, want error) {
 	})
 }
 
-// rollBackDisk starts a server from an older copy of its disk. The server must refuse to run, at this start and every later start.
-// docs/internals/wal.md lists the cases in which a rollback goes undetected. This fault avoids those cases, because the peers are
-// reachable and have heard of a later generation of the directory.
+// rollBackDisk starts a server from an older copy of its disk. The server must refuse to run once it reaches its peers, and again at a
+// later start while it is cut off. The fault avoids the cases in which, according to docs/internals/wal.md, a rollback goes undetected.
 func (f *fault) rollBackDisk() {
 	m := f.servers[0]
 	peers, old := without(f.Members(), m), m.Disk.Copy()
@@ -103,7 +102,7 @@ func (f *fault) rollBackDisk() {
 	resume := func() {}
 	switch f.random.IntN(4) {
 	case 3:
-		// The peers restart, so they must remember the later generation from their disks.
+		// The peers restart, so they must have stored on their disks that the server's directory had a later generation.
 		f.restartFrom(m, old, func() { doAll(peers, (*world.Machine).Stop)() })
 	case 0:
 		// Only the rolled-back server and the lagging peers will run. If they formed a quorum, they would lose acknowledged writes.
@@ -133,10 +132,12 @@ func (f *fault) rollBackDisk() {
 	f.replace(m)
 }
 
-// generationTime is how long a directory that is being written takes to get a new generation, and to tell its peers.
+// generationTime is long enough for a server that is writing to raise its directory's generation, and to tell
+// its peers. The generation is the version number by which the peers detect an old copy of the directory.
 const generationTime = 12 * time.Second
 
-// outdateCopy makes an earlier copy of a server's disk detectably old, by letting the server reach a new generation.
+// outdateCopy makes an earlier copy of a server's disk detectably old. It restarts the server or waits for
+// generationTime, so that the server's directory gets a new generation.
 func (f *fault) outdateCopy(m *world.Machine, peers []*world.Machine) {
 	if f.oneIn(4) {
 		f.replace(peers[0])
@@ -165,8 +166,8 @@ func (f *fault) restartFrom(m *world.Machine, old *memfs.Image, meanwhile func()
 	meanwhile()
 }
 
-// damageFile corrupts one file of a stopped server. The server may repair the damage or refuse to run, but must not serve wrong
-// data. Damage to the end of a log is indistinguishable from a crash, so the other servers first commit entries without it.
+// damageFile corrupts one file of a stopped server. The server may repair the damage or refuse to run, but must not serve wrong data.
+// Damage to the end of a log is indistinguishable from a crash, so the other servers first commit entries while this server is down.
 func (f *fault) damageFile() {
 	m := f.servers[0]
 	release := plan.OneOf(f.random, m.Stop, m.Kill)()
@@ -206,7 +207,7 @@ func (f *fault) corrupt(files environment.FileSystem, path string) (how string, 
 	}
 	at = written - len(bytes.TrimLeft(content[at:written], "\x00")) // Skip ahead to a nonzero byte, because most of a log is padding.
 	if value := bytes.Index(content[at:], []byte("a/")); value >= 0 && f.oneIn(2) {
-		at += value // Hit a key in an entry or a snapshot, because the file has no second copy of a key.
+		at += value // Aim at the bytes of a key, which probably belong to a log entry or a snapshot.
 	}
 	_, err = file.WriteAt([]byte{content[at] ^ 1}, int64(at))
 	return fmt.Sprint("CHANGED AT ", at), errors.Join(err, file.Close())

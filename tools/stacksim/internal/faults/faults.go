@@ -28,9 +28,10 @@ import (
 type overlap int
 
 const (
-	// overlapAny allows any other fault.
+	// overlapAny lets the fault begin at once, even while other faults are running.
 	overlapAny overlap = iota
-	// overlapNonOperator allows any fault except another fault of this class, which must wait until the cluster is healthy again.
+	// overlapNonOperator is for faults that keep the operator busy. Such a fault waits until the previous fault of
+	// this class has ended and the cluster is healthy again, but may overlap with faults of the class overlapAny.
 	overlapNonOperator
 	// overlapNone allows no other fault, because the product promises the outcome only if the rest of the cluster is healthy.
 	overlapNone
@@ -116,14 +117,14 @@ type injector struct {
 	sites          sites
 	noticed        []noticedOutage // These are the outages that clients have noticed, for --diagnose.
 
-	atNextMilestone func() // atNextMilestone, unless nil, is called once, when a server next reaches a milestone.
+	atNextMilestone func() // atNextMilestone, unless nil, is called once, at the next milestone other than plan.Applied.
 
 	firstBackup  []byte // Unless it is nil, servers with AutoJoin create their cluster from this backup.
 	operatorDisk *memfs.Disk
 	operatorTLS  *tls.Config
 }
 
-// Run creates the cluster and injects the plan's faults. It returns when all have ended.
+// Run creates the cluster, injects the plan's faults, and returns after the faults have ended and the final checks have passed.
 func Run(w *world.World, clients *workload.Workload) {
 	in := &injector{
 		World: w, clients: clients, busy: make(chan struct{}, 1),
@@ -153,8 +154,8 @@ func Run(w *world.World, clients *workload.Workload) {
 			// The write may fail, because a fault that began at a site may still be under way.
 			_ = clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
 		}
-		// According to docs/reference/api.md, a client switches to a restored cluster only while most of its addresses answer. So
-		// let the clients switch now if a drill will leave them idle, or if the fault may demand service with a server down.
+		// According to docs/reference/api.md, a Go client switches to a restored cluster only if a majority of its addresses answer. So
+		// let the clients switch now, before a drill leaves them idle, or a fault requires them to be served while a server is down.
 		mayStrand := kinds[planned.Kind].overlap == overlapNone && !w.Plan.KeepsCluster()
 		if w.Plan.Entry == plan.SomeAddresses && (planned.IsDrill || mayStrand) {
 			in.running.Wait()
@@ -236,9 +237,9 @@ type fault struct {
 	*injector
 	plan.Fault
 	random            *rand.Rand       // random is seeded with Fault.Seed.
-	servers           []*world.Machine // These are the servers that are hit. If the target is a client, this is the leader.
+	servers           []*world.Machine // servers are the servers that are hit. For a client as the target, it is usually the leader.
 	host              string           // host is the address of the client, or of one of the servers.
-	alsoHit           []string         // A diagnosis may also name these hosts, because they are equally affected.
+	alsoHit           []string         // `driftless explain` may also blame these hosts, because they are equally affected.
 	commandFaults     int              // commandFaults counts the fault's commands that were chosen to be killed or stalled.
 	powerCuts         int              // powerCuts counts the power cuts that were scheduled during the fault's commands.
 	moved             []*world.Machine // These machines have changed their address. A machine is listed once per move.
@@ -246,7 +247,7 @@ type fault struct {
 	overlap           overlap
 	isInCommand       bool
 	hasOtherProcedure bool // A second operator has begun a different procedure during this fault.
-	isSecondOperator  bool // The fault only runs a command for a second operator.
+	isSecondOperator  bool // This value is no planned fault, and only runs a second operator's command.
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {
@@ -256,7 +257,7 @@ func (in *injector) newFault(planned plan.Fault) *fault {
 // run injects the fault while requests are in flight, and records the fault in the run's result.
 func (f *fault) run(inject func(*fault)) {
 	hosts := f.resolveTarget()
-	if f.overlap != overlapCreation { // The creation would be over before any requests could be held.
+	if f.overlap != overlapCreation { // holdRequests takes time, in which the cluster's creation could finish.
 		f.holdRequests()
 	}
 	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)

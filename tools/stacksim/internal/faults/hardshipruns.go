@@ -59,7 +59,8 @@ func (f *fault) runHardships() {
 	}
 }
 
-// isSimple reports whether the first hardship leaves every client a route to the cluster, and shows in the status at once.
+// isSimple reports whether runHardships may demand a write from the callers' Go clients, and test the status's claims, under the first
+// hardship. The excluded kinds may leave a client without a route to the leader, or may fill a log or a disk during those checks.
 func (f *fault) isSimple() bool {
 	return !slices.Contains([]plan.Kind{plan.AddressChange, plan.ClosedPort, plan.FailingSnapshots, plan.FullDisk}, f.Hardships[0].Kind)
 }
@@ -102,7 +103,7 @@ func (f *fault) beginHardships(pause func()) (faulty []faultyMachine) {
 	return faulty
 }
 
-// transientFaults are the faults that end on time even if their server has a hardship.
+// transientFaults are the faults that addTransientFault chooses from. They end on time even if their server also has a hardship.
 var transientFaults = map[plan.Kind]func(*fault){
 	plan.Crash: (*fault).crash, plan.PowerCut: (*fault).cutPower, plan.OneWayLinks: (*fault).cutOneWay,
 	plan.ResetLinks: (*fault).resetLinks, plan.SlowLinks: (*fault).slowLinks, plan.Transfer: (*fault).transfer,
@@ -123,8 +124,8 @@ func (f *fault) addTransientFault() *world.Machine {
 	return transient.servers[0]
 }
 
-// checkService checks the invariants served and shows-symptoms. If the hardships make the cluster unavailable, it waits for the
-// fault's full duration.
+// checkService checks the invariants result.Served and result.ShowsSymptoms. If the hardships make the cluster
+// unavailable, it waits for the fault's full duration.
 func (f *fault) checkService(faulty []faultyMachine) {
 	end := time.Now().Add(f.Duration)
 	for range 2 { // Wait twice, because an application's first call may have avoided the hardship by chance.
@@ -146,8 +147,8 @@ func (f *fault) checkService(faulty []faultyMachine) {
 	}
 }
 
-// expectBoundedCost checks that elections, logs and retries stay bounded while the hardships remain unchanged until end. The
-// returned function waits until then. One election per server is allowed, because a fault such as a full log hits each in turn.
+// expectBoundedCost checks that elections, logs and retries stay bounded while the hardships remain unchanged until end. The returned
+// function waits until end. One election per server is allowed, because a fault such as a full log hits each leader in turn.
 func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 	lasting, cancel := context.WithDeadline(context.Background(), end)
 	var writers sync.WaitGroup
@@ -172,7 +173,7 @@ func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 	}
 }
 
-// repairInTurn ends the hardships of one machine after another, and usually demands service after each repair.
+// repairInTurn ends the hardships of one machine after another. It calls demandService after most repairs, and always after the last.
 func (f *fault) repairInTurn(faulty []faultyMachine, demandService func()) {
 	if f.oneIn(2) { // Without the shuffle, the machine that has been faulty the longest is repaired first.
 		f.random.Shuffle(len(faulty), func(i, j int) { faulty[i], faulty[j] = faulty[j], faulty[i] })
@@ -217,7 +218,7 @@ func (f *fault) runCreationHardships() {
 	f.repairInTurn(faulty, f.awaitNewClient)
 }
 
-// awaitDiskStep returns between two disk writes of a working server, often while that server is storing a snapshot.
+// awaitDiskStep waits, for a limited time, until a working server is between two disk writes, often while it is storing a snapshot.
 func (f *fault) awaitDiskStep() {
 	const limit = 6 * time.Second // The limit is long because a new leader waits a while for an absent member's state.
 	working := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
@@ -270,7 +271,7 @@ func (f *fault) slowTransfers() (repair func()) {
 	}
 }
 
-// awaitFirstSuccess repeats a call for each member, and returns as soon as one of these calls has succeeded.
+// awaitFirstSuccess repeats a call for each member, and returns when one of these calls has succeeded, or after world.RecoveryTime.
 func (f *fault) awaitFirstSuccess(call func(*world.Machine) error) {
 	waiting, end := context.WithTimeout(context.Background(), world.RecoveryTime)
 	defer end()

@@ -15,13 +15,14 @@ import (
 // Independently chosen times would rarely coincide, so this file aligns requests and faults on purpose.
 
 const (
-	// followUpTime is how long servers take to reach their milestones after a fault.
+	// followUpTime is how long the injector waits after the last fault for milestones that could start further strikes.
 	followUpTime = 300 * time.Millisecond
 	// lastMoment is how long before a fault's end requests are sent, so that they reach a server whose knowledge is outdated.
 	lastMoment = 150 * time.Millisecond
 )
 
-// holdRequests is called before a fault. It sends requests, and may hold them at some stage until the fault has begun.
+// holdRequests is called before a fault, so that the fault hits requests in flight. It wakes the callers. For a fault
+// of the class overlapAny, it may also send extra requests, and block one stage of their processing for a while.
 func (f *fault) holdRequests() {
 	f.clients.Burst()
 	if m := f.servers[0]; f.overlap == overlapAny && !f.Plan.Diagnose {
@@ -65,7 +66,8 @@ func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
 	}
 }
 
-// waitOut waits for the fault's duration. Near the end, it may send requests and have the other servers compact their logs.
+// waitOut waits for the fault's duration. Near the end, it may send requests and have the other servers compact
+// their logs. Afterwards, it may start rehearseRecovery in the background.
 func (f *fault) waitOut() {
 	f.AllowFailures(f.Duration)
 	end := time.After(f.Duration)
@@ -82,7 +84,7 @@ func (f *fault) waitOut() {
 	}
 }
 
-// atMilestone exercises a server's new state, by sending requests and sometimes by starting an additional fault.
+// atMilestone is called when a server reaches a milestone. It may send requests or start a strike, to exercise the server's new state.
 func (in *injector) atMilestone(m *world.Machine, reached plan.Milestone) {
 	if notify := in.atNextMilestone; notify != nil && reached != plan.Applied {
 		in.atNextMilestone = nil

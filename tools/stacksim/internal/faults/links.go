@@ -123,7 +123,7 @@ func (f *fault) resetLinks() {
 	}
 }
 
-// resetAll breaks the connections of all servers and clients.
+// resetAll resets all connections between the hosts of the servers, the callers, the applications and the gRPC load balancers.
 func (f *fault) resetAll() {
 	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts, workload.ApplicationHosts, []string{world.BalancerHost})
 	for i, host := range hosts {

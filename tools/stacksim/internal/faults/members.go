@@ -27,7 +27,7 @@ func (f *fault) replace(m *world.Machine) {
 	f.rejoin(m)
 }
 
-// rejoin has an empty server take the place of the member with its ID.
+// rejoin makes an empty server replace the member that has the same ID. With AutoJoin it does nothing, as the server joins by itself.
 func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
@@ -36,7 +36,7 @@ func (f *fault) rejoin(m *world.Machine) {
 		f.invite(m)
 		return
 	}
-	// Skip a server that has taken part, because a second operator may have added it already.
+	// Skip a server that has voted or acknowledged entries, because a second operator may have added it already.
 	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasVotedOrAcked() {
 		f.forgetRules(m)
 	}
@@ -69,7 +69,8 @@ func (f *fault) forgetRules(m *world.Machine) {
 	time.Sleep(f.Duration)
 }
 
-// admit retries a membership command until it succeeds, and checks that a committed entry gave the server the role, or a vote.
+// admit retries a membership command until it succeeds. It then checks that a committed configuration contains
+// the server, either with the role part or as a voter.
 func (f *fault) admit(name string, m *world.Machine, part model.Role, do procedure) {
 	reported := f.Model.ChangeMembers(name)
 	f.failToLoad(m, func() { _ = f.command(name, do) })
@@ -78,7 +79,7 @@ func (f *fault) admit(name string, m *world.Machine, part model.Role, do procedu
 	reported(m.Self, part, model.Voter)
 }
 
-// invite has the application call Invite, usually on the leader, until a call succeeds.
+// invite adds a server by calling Server.Invite, usually on the leader, until a call succeeds.
 func (f *fault) invite(m *world.Machine) {
 	reported := f.Model.ChangeMembers("Invite")
 	attempt := func() error {
@@ -98,8 +99,8 @@ func (f *fault) invite(m *world.Machine) {
 	reported(m.Self, model.Voter)
 }
 
-// failToLoad sometimes makes a first attempt to add a new server while its state machine can't load the cluster's snapshot. Such a
-// server must not become a voter, because it stops and would then make a quorum harder to reach.
+// failToLoad sometimes calls attempt, which tries to add a new server, while that server's state machine can't load
+// snapshots. Such a server must not become a voter, because it stops and would then make a quorum harder to reach.
 func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	c := &f.Plan.Cluster
 	if c.Machine == plan.Store || c.Machine == plan.Typed || m.HasState || f.Plan.Diagnose || f.oneIn(4) {
@@ -170,7 +171,7 @@ func (f *fault) add(m *world.Machine) {
 	})
 }
 
-// joinBySettings gives a server a few seconds to join by itself, as with `serve --join`. The caller must then complete the join.
+// joinBySettings gives a server three seconds to join by itself, as with `serve --join`. The join may be unfinished on return.
 func (f *fault) joinBySettings(m *world.Machine, replace bool) {
 	through, wait := plan.OneOf(f.random, without(f.Members(), m)...), f.oneIn(2)
 	m.RunInProcess(3*time.Second, func(ctx context.Context, s *service.Service, config *service.Config) {
@@ -197,7 +198,8 @@ func (f *fault) addByProgram(m *world.Machine, id uint32) {
 	}
 }
 
-// byProgram attempts one membership change through package server, usually on the leader, and checks a reported success.
+// byProgram makes one attempt at a membership change through package server, usually on the leader. If the call
+// succeeds, byProgram checks that a committed configuration gives the member the role part.
 func (f *fault) byProgram(name string, member raft.Member, part model.Role, do func(context.Context, *server.Server) error) {
 	reported, anyone := f.Model.ChangeMembers(name), plan.OneOf(f.random, f.Members()...)
 	at := plan.OneOf(f.random, cmp.Or(f.Leader(), anyone), anyone)
@@ -210,8 +212,8 @@ func (f *fault) byProgram(name string, member raft.Member, part model.Role, do f
 	})
 }
 
-// move puts a member on the spare machine. Either the disk moves along, or the member is replaced by an empty server, and the old
-// machine then comes back for a while with its former data.
+// move moves a member to the spare machine. Either the disk is copied there, or an empty server replaces the
+// member. In the second case, the old machine then runs again for a while with its former data.
 func (f *fault) move() {
 	f.prepareToRetire()
 	from, to := f.servers[0], f.Spare()

@@ -19,7 +19,7 @@ import (
 var operatorHost = memhosts.Host(200)
 
 const (
-	// stepTimeout is the default timeout for each step of an operator's command.
+	// stepTimeout is the timeout for each step of an operator's command.
 	stepTimeout = 10 * time.Second
 	// commandFaultsMax is how many commands of one fault may be killed or stalled. The limit ensures that a retry finally succeeds.
 	commandFaultsMax = 3
@@ -83,7 +83,7 @@ func (f *fault) maybeRunSecondOperator(run func(*fault) error) {
 	time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond))
 }
 
-// planConcurrentProcedure sometimes has a second operator run an unrelated procedure while the first repairs the cluster.
+// planConcurrentProcedure sometimes has a second operator run an unrelated command, such as a backup, during the first operator's work.
 func (f *fault) planConcurrentProcedure() {
 	if f.overlap != overlapNonOperator || f.hasOtherProcedure || f.Kind == plan.UnrepairedDamage {
 		return
@@ -202,7 +202,7 @@ func (f *fault) planCommandFault(running context.Context, process *seeded.Proces
 	}()
 }
 
-// The following commands may fail, because they can overlap with any other fault. They only have to do no harm.
+// The following commands may fail, because they can overlap with other faults. They only have to do no harm.
 
 func (f *fault) transfer() {
 	to := f.servers[0].ID

@@ -80,7 +80,7 @@ func (f *fault) suspend() {
 	})
 }
 
-// driftClocks either changes the clock rates by up to nearly as much as leases tolerate, or steps the wall clocks.
+// driftClocks either makes the servers' clocks run up to 20% faster or slower, or steps their wall clocks.
 func (f *fault) driftClocks() {
 	if f.oneIn(3) {
 		f.stepTimeOfDay()
@@ -105,7 +105,8 @@ func (f *fault) upgrade() {
 	f.finalize()
 }
 
-// diverge changes one server's state machine without a log entry. That server must detect the divergence and stop, and no other.
+// diverge changes one server's state machine without a log entry. That server must detect the divergence and
+// stop, while the other servers must keep running.
 func (f *fault) diverge() {
 	m := f.servers[0]
 	m.BadData = true
@@ -118,7 +119,7 @@ func (f *fault) diverge() {
 
 // runForeignServer runs a server of another cluster at a member's addresses. No request may take effect in that cluster.
 func (f *fault) runForeignServer() {
-	f.awaitSecondOperators() // Their commands could mistake the new, empty server for a member.
+	f.awaitSecondOperators() // A second operator's command could mistake the new, empty server for a member.
 	f.clients.AwaitService() // Until a client has been served once, it accepts any cluster as its own.
 
 	m := f.servers[0]
@@ -159,7 +160,8 @@ func (f *fault) slowMachines() {
 	})
 }
 
-// overload proposes more commands in the leader's process than a state machine of normal speed can apply. They change no key.
+// overload has hundreds of goroutines in the leader's process propose commands faster than the state machine
+// applies them. The commands change no key.
 func (f *fault) overload() {
 	const usual = 3 * time.Millisecond
 	callers := 200 + f.random.IntN(300)
@@ -187,7 +189,8 @@ func (f *fault) overload() {
 	all.Wait()
 }
 
-// slowCalls makes one call of a few state machine methods take several election timeouts. The leader must not change.
+// slowCalls picks up to three methods of the state machine, and makes the next call of each take several
+// election timeouts. The term must not change.
 func (f *fault) slowCalls() {
 	f.inQuiet(func() {
 		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
@@ -213,7 +216,7 @@ func (f *fault) slowCalls() {
 	})
 }
 
-// drawSlowCalls picks at most three methods to delay, so that their delays together stay within the limit for a single call.
+// drawSlowCalls picks at most three methods to delay, so that their delays together stay below callTimeMax.
 func (f *fault) drawSlowCalls(delay time.Duration) map[string]time.Duration {
 	slow := map[string]time.Duration{}
 	for range 3 {

@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// These are the time limits for serving clients in quiet rounds. tools/stacksim/README.md derives them from the manual.
+// These are the time limits of the checks that run while the callers are paused. tools/stacksim/README.md explains most of them.
 const (
 	promptTime   = time.Second
 	handOverTime = 2 * time.Second
@@ -53,7 +53,7 @@ func (f *fault) demandService() {
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
 	if f.Plan.Cluster.Machine != plan.Store {
-		// The panic counts as a fault, because the server may rightly report it together with earlier failures.
+		// Allow symptoms for a moment, because the server may rightly report the panic together with earlier failed requests.
 		f.AllowDelays(time.Second)
 		f.clients.SendPanickingQuery()
 	}
@@ -108,7 +108,8 @@ func (f *fault) expectSuccessor(within time.Duration) {
 	}
 }
 
-// misleadMinority resets the connections between all servers, and briefly makes a minority find the other servers' ports closed.
+// misleadMinority resets the connections between all servers. For a moment, a minority of followers may also
+// find the other servers' ports closed, as if the leader had crashed.
 func (f *fault) misleadMinority() {
 	members := f.Members()
 	for i, m := range without(members, f.Leader()) {
@@ -123,8 +124,9 @@ func (f *fault) misleadMinority() {
 	time.Sleep(time.Second)
 }
 
-// sendSlowQueries keeps a custom state machine busy with slow queries. If each query takes less than callTimeMax, the leader must
-// stay, and otherwise another server must take over. With ConcurrentQueries, the queries must not delay a write.
+// sendSlowQueries keeps a custom state machine busy with slow queries, and demands that a write still succeeds
+// in time. If each query takes less than callTimeMax, the leader must stay. With ConcurrentQueries, the leader
+// must stay in any case, and the write must not wait for the queries.
 func (f *fault) sendSlowQueries() {
 	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
 	via := plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP)

@@ -38,7 +38,7 @@ func (f *fault) survivor(m *world.Machine) *operator.Survivor {
 	return found
 }
 
-// expectRecoveryWarning checks that a recovery warns about a machine's directory, which is damaged or outdated.
+// expectRecoveryWarning checks that `cluster recover` would warn about a machine's directory. The reason is for the failure message.
 func (f *fault) expectRecoveryWarning(m *world.Machine, reason string) {
 	f.Evaluate(result.ReportsTrue)
 	if f.survivor(m).Doubt() == nil {
@@ -46,10 +46,12 @@ func (f *fault) expectRecoveryWarning(m *world.Machine, reason string) {
 	}
 }
 
-// leaveBehind lets the cluster advance without a server that can tell that it is outdated. A recovery from it must then warn.
+// leaveBehind makes a server lag or removes it from the cluster, in a way that the server notices. `cluster
+// recover` must then warn that the server's directory may be outdated.
 func (f *fault) leaveBehind() { plan.OneOf(f.random, f.letLag, f.expel)(f.servers[0]) }
 
-// letLag cuts a server off from the leader, but not from the other followers.
+// letLag cuts a follower off from the leader, but not from the other followers, which tell it that it lags. A
+// recovery from that follower's directory must then warn.
 func (f *fault) letLag(m *world.Machine) {
 	f.reconnectPeers(m)
 	leader := f.Leader()
@@ -121,7 +123,7 @@ func (f *fault) bestSurvivor() *operator.Survivor {
 	return best
 }
 
-// chooseSurvivor returns the directory that a recovery chooses among the machines, and an error if it lacks committed entries.
+// chooseSurvivor returns the directory that a recovery chooses among the machines, and an error if that directory lacks committed entries.
 func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, lack error) {
 	hosts, committed := hostsOf(among), f.Model.LastIndex()
 	f.random.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
@@ -164,7 +166,8 @@ func (f *fault) rehearseRecovery() {
 	}
 }
 
-// checkSalvage checks that a recovery from a damaged disk yields the prefix of the log that it reports, and warns of any loss.
+// checkSalvage checks that a recovery from a damaged disk yields the keys for the part of the log that it claims to have read,
+// and warns if it could not read the whole log. It checks nothing for a custom state machine or an unreadable directory.
 func (f *fault) checkSalvage(m *world.Machine, intact environment.FileSystem) {
 	stored, entries, err := f.ReadLog(intact)
 	found, unread := readSurvivor(m.Files(), 0)

@@ -24,7 +24,7 @@ const (
 	backupInterval = 2 * time.Second
 )
 
-// A schedule is the folder that all servers use for scheduled backups (backup-to), and the backups that they have logged.
+// A schedule holds the shared folder for scheduled backups (the setting backup-to), and the backups that the servers have logged.
 type schedule struct {
 	disk     *memfs.Disk
 	keepFor  time.Duration
@@ -56,7 +56,8 @@ func (s *schedule) observe(record slog.Record) {
 	}
 }
 
-// best returns the file with the highest revision. It also checks that as many backups are retained as the settings promise.
+// best returns the name of the remaining backup with the highest revision. It also checks that the folder has at
+// least as many backups as the retention settings promise.
 func (f *fault) best(s *schedule) (name string) {
 	files, _ := s.disk.Mount().ReadDir(backupFolder) // The folder may be missing, if other faults have prevented every backup.
 	kept := 0
@@ -107,8 +108,8 @@ func (f *fault) scheduleBackups() {
 	})
 }
 
-// includeOldLeader makes the leader take backups if it is older than 0.8.0. Such a leader can't tell the followers that it has no
-// schedule, so no follower would step in.
+// includeOldLeader makes the leader take backups too, if its binary is older than protocol.RestoreFeatureLevel.
+// Such a leader can't tell the followers that it takes no backups, so no follower would step in.
 func (f *fault) includeOldLeader() {
 	if leader := f.Leader(); leader != nil && f.Plan.Cluster.OldBinaries != 0 {
 		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoreFeatureLevel {

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// The faults in this file are misconfigurations of a server or a client. They occur only in plans for --diagnose.
+// The faults in this file are mostly misconfigurations of a server or a client. They occur only in plans for --diagnose.
 
 // crashRepeatedly simulates a crash loop, such as a memory limit that is too low would cause.
 func (f *fault) crashRepeatedly() {
@@ -34,7 +34,7 @@ func (f *fault) request(send func() error) {
 func (f *fault) fillQuota() {
 	f.alsoHit = hostsOf(f.Members())
 	quota := int(f.Plan.Cluster.QuotaBytes)
-	// The errors are ignored, because only a second fault can make the writes of the ballast fail.
+	// The key "ballast" fills most of the quota. Errors are ignored, because only a second fault can make its writes fail.
 	_ = f.clients.Put("ballast", quota*3/4, monitorTimeout)
 	f.request(func() error { return f.clients.Put("more", quota/4, monitorTimeout) })
 	_ = f.clients.Put("ballast", 0, monitorTimeout)

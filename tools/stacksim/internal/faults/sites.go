@@ -15,7 +15,7 @@ import (
 
 // sites holds the state of the faults that begin at injection points in the product's code.
 type sites struct {
-	// These count how many strikes at sites, long stalls, and strikes at milestones may still begin before the next planned fault.
+	// These count how many strikes at sites, long stalls, and strikes at milestones may still begin. setTraps replenishes the counts.
 	strikes, longStalls, followUps int
 	failures                       int // failures likewise limits the calls to failCaller.
 	running                        sync.WaitGroup
@@ -28,8 +28,8 @@ func (s *sites) drawFor(site *probe.Site, decision, limit int) int {
 	return int(rand.NewPCG(s.salt, uint64(site.ID)<<32+uint64(decision)).Uint64() % uint64(limit))
 }
 
-// setTraps chooses a new set of sites, each of which will stall a goroutine on one of its next visits. A rarely visited site is as
-// likely to be chosen as a busy site. If severe is set, long stalls and additional faults are allowed again.
+// setTraps chooses a new set of traps, which are sites that stall a goroutine on one of their next visits. A rarely visited site
+// is as likely to be chosen as a busy site. If severe is set, a few more strikes, long stalls and calls to failCaller are allowed.
 func (in *injector) setTraps(severe bool) {
 	if severe {
 		in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 1, 2, 2, 12
@@ -52,13 +52,13 @@ func (in *injector) setTraps(severe bool) {
 	}
 }
 
-// closeSites disables the faults at sites, and waits for the running ones. Only stalls too short to affect a timeout remain.
+// closeSites disables strikes, long stalls and failCaller, and waits for those that are under way. Traps still stall for up to 20 ms.
 func (in *injector) closeSites() {
 	in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 0, 0, 0, 0
 	in.sites.running.Wait()
 }
 
-// atSite is called when a goroutine reaches a trap or a rarely visited branch. It may stall the goroutine or start a fault.
+// atSite is called when a goroutine reaches a trap, and on the first few visits to any site. It may stall the goroutine or start a fault.
 func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome) {
 	s, oneIn, trapped := &in.sites, in.Plan.Timing.StrikeOneIn, o.Visits == o.TrapAt
 	who := "client"
@@ -88,10 +88,11 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 	}
 }
 
-// failureOneIn makes caller failures far more frequent than strikes, because they restart no server and so are cheap to simulate.
+// failureOneIn makes calls to failCaller far more frequent than strikes, because they restart no server and so are cheap to simulate.
 const failureOneIn = 16
 
-// facesCaller reports whether a site is in a client, a command or package service, where the other end may abandon a request.
+// facesCaller reports whether a site is in a client's or an operator's process, or under service/. That code has
+// to cope with requests that are cancelled or lose their connection.
 func facesCaller(m *world.Machine, site *probe.Site) bool {
 	return m == nil || strings.HasPrefix(site.File, "service/")
 }
@@ -128,7 +129,7 @@ func (in *injector) stall(duration time.Duration) {
 	time.Sleep(duration)
 }
 
-// strikes are the faults that can begin at a site or a milestone. They are all kinds that take effect quickly.
+// strikes are the faults and checks that can begin at a site or a milestone. They take effect quickly, so that they hit that moment.
 var strikes = []struct {
 	kind   plan.Kind
 	inject func(*fault)
@@ -152,7 +153,8 @@ var strikes = []struct {
 	{plan.Snapshot, (*fault).snapshot},
 }
 
-// strike starts a random fault, usually at m, and at the leader if m is nil. Unless atOnce is set, it first holds some requests.
+// strike starts a random fault in the background, usually at m, and otherwise at the leader. Unless atOnce is
+// set, it first calls holdRequests, so that the fault hits requests in flight.
 func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) {
 	chosen := seeded.OneOf(strikes...)
 	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Seed: rand.Uint64()})

@@ -87,7 +87,7 @@ func (f *fault) slowDown(s slowness) (repair func()) {
 	}
 }
 
-// writeSteadily writes so often that a slow server is always behind the leader's log.
+// writeSteadily keeps writing until stop is called, so that a slow server has to catch up with a log that keeps growing.
 func (f *fault) writeSteadily(s slowness) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writer sync.WaitGroup
@@ -102,7 +102,8 @@ func (f *fault) writeSteadily(s slowness) (stop func()) {
 	}
 }
 
-// expectSteadyService waits for the leadership to settle, and then demands that every write succeeds and the leader stays.
+// expectSteadyService waits for the leadership to settle, and then demands that a few writes succeed in time.
+// The leader must stay, except that a slow leader may hand over once to a fast server.
 func (f *fault) expectSteadyService(s slowness) {
 	long := f.Plan.Load.ValueBytes
 	write := func(bytes int) error {
@@ -176,8 +177,8 @@ func (f *fault) expectCaughtUpVoter(m *world.Machine) {
 	})
 }
 
-// expectForwarding demands that a random server accepts a short and a very long write over HTTP, which it may have to forward. It
-// skips the check if the slowness would make such a write exceed the server's own timeout.
+// expectForwarding demands that random servers accept a short and a very long write over HTTP, which they may have to forward.
+// It skips the check for a custom state machine, or if the slowness could make such a write exceed the server's own timeout.
 func (f *fault) expectForwarding(s slowness) {
 	if s.writeTime()+2_000_000*s.ByteTime > 10*time.Second || f.Plan.Cluster.Machine != plan.Store {
 		return

@@ -28,7 +28,8 @@ func (f *fault) status() (*clusterview.Status, error) {
 
 var survivedFailures = regexp.MustCompile(`Writes survive the failure of (\d+)`)
 
-// testClaims checks that the claims of the status are true. Servers may be broken, but no fault may begin or end meanwhile.
+// testClaims tests what the status claims: writes must survive the stated number of failures, and if there is no
+// warning, a server must survive a restart. Servers may already be broken, but no fault may begin or end meanwhile.
 func (f *fault) testClaims() {
 	time.Sleep(2 * reportTime)
 	now, err := f.status()
@@ -47,7 +48,7 @@ func (f *fault) testClaims() {
 }
 
 func (f *fault) testSpareVoters(count int, summary string) {
-	// Skip servers that are already out: the claim is about additional failures, and a paused server can't be asked to stop.
+	// Skip servers that a hardship has put out of service: the claim is about additional failures, and a paused server can't be stopped.
 	stopped := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	f.random.Shuffle(len(stopped), func(i, j int) { stopped[i], stopped[j] = stopped[j], stopped[i] })
 	stopped = stopped[:count]

@@ -12,11 +12,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// This file checks the invariant shows-symptoms, as docs/reference/problems.md states it: the status names each hardship, even
-// while a quorum serves, and is healthy again soon after the repair.
+// This file checks the invariant result.ShowsSymptoms: even while a quorum serves, the status must point to a
+// server whose hardship has symptoms, and it must drop those warnings soon after the repair.
 
 const (
-	// warningTime is how long a warning may take to appear or to disappear. The slowest warning needs about ten seconds.
+	// warningTime is how long a warning may take to appear or to disappear.
 	warningTime = 20 * time.Second
 	// failuresLinger is how long a server may keep reporting failing requests after the last failure, if failures were rare.
 	failuresLinger = time.Minute
@@ -43,11 +43,13 @@ func symptomsOf(h plan.Hardship) []string {
 			return []string{problems.NoLink.Name}
 		}
 	}
-	// No symptom is demanded if the hardship heals by itself, affects only clients, or leaves the log its preallocated space.
+	// The other hardships need not show: the servers may overcome them or not notice them, and on a full disk the
+	// log may still have preallocated space.
 	return nil
 }
 
-// pointsTo reports whether the status warns of a faulty machine's symptom, either at its own server or as a peer's problem.
+// pointsTo reports whether the status has a warning, and shows one of a faulty machine's symptoms: as that
+// server's own state or problem, or as a problem that another server has with it.
 func pointsTo(now *clusterview.Status, b faultyMachine) bool {
 	for _, s := range now.Servers {
 		isSymptom := func(p clusterview.Problem) bool {
@@ -60,8 +62,8 @@ func pointsTo(now *clusterview.Status, b faultyMachine) bool {
 	return false
 }
 
-// expectFaultsNamed demands that the status points to each machine with a hardship, provided that there is a quorum. It also
-// demands that a server which keeps refusing requests reports that problem.
+// expectFaultsNamed demands that the status points to each faulty machine that has symptoms, provided that there is a quorum. It also
+// picks one of the servers that were hit last. If that server keeps refusing requests, it must report the problem failing-requests.
 func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
 	// Slow lookups make all servers look silent, and a single server with a closed port gives no status at all.
 	canTell := f.HasQuorum() && f.LookupTime == 0 && len(f.Members()) > 1
@@ -99,7 +101,7 @@ func (f *fault) expectWarning() {
 	}
 }
 
-// expectNoWarning demands that the status drops its warnings after a repair.
+// expectNoWarning demands that the status drops its warnings after a repair, except for those that outlastsRepair accepts.
 func (f *fault) expectNoWarning() {
 	for _, m := range f.Members() {
 		if m.ReportsProblem(problems.UnsavedState) { // Take a snapshot, because only a successful snapshot clears this warning.
@@ -118,7 +120,7 @@ func (f *fault) expectNoWarning() {
 
 func isNotAboutRequests(f clusterview.Finding) bool { return f.Kind != problems.FailingRequests.Name }
 
-// awaitStatus polls the status until isWanted accepts it. After the time limit, the run fails with wrong in its message.
+// awaitStatus polls the status until isWanted accepts it. After the time limit, the run fails with a message that includes the text wrong.
 func (f *fault) awaitStatus(limit time.Duration, wrong string, isWanted func(*clusterview.Status) bool) {
 	f.Evaluate(result.ShowsSymptoms)
 	for end := f.Now() + limit; ; time.Sleep(pollInterval) {

@@ -10,9 +10,9 @@ import (
 type Application struct {
 	Habit Habit
 	Entry Entry
-	// Pause is the longest time between two calls.
+	// Pause is the longest time for which the application sleeps before each call.
 	Pause time.Duration
-	// Deadline is the timeout of each call.
+	// Deadline is the timeout of a call, except while the disks are slow, when LongDeadline applies.
 	Deadline time.Duration
 	// Cancels makes the application follow each call with a read whose context is already cancelled.
 	Cancels bool
@@ -35,14 +35,14 @@ const (
 	Mirrors      Habit = "mirrors"
 	NewWatches   Habit = "new watches" // Each watch uses a new client, and begins at an old revision.
 	Locks        Habit = "locks"
-	WatchLoops   Habit = "watch loops" // Each change that the watch delivers makes the loop write a key.
+	WatchLoops   Habit = "watch loops" // The application writes a key for each change that its watch delivers.
 	SteadyWrites Habit = "steady writes"
 )
 
 // SlowestByteTime is the time per byte at 128 kbit/s, the slowest link that docs/program/failover.md supports.
 const SlowestByteTime = time.Second / 16_000
 
-// LongDeadline is a timeout that exceeds the time which the manual allows for one or two faults.
+// LongDeadline is a timeout that is well above the failover times in docs/program/failover.md.
 const LongDeadline = 40 * time.Second
 
 // ApplicationEntries returns all the ways in which an application can reach the cluster.
@@ -72,7 +72,7 @@ func (p *Plan) addApplications(random *rand.Rand) {
 			a.Pause = 2 * time.Second
 			a.Deadline = LongDeadline
 			c.LongHistoryServer = 1 + random.Uint32N(uint32(c.Servers))
-		case WatchLoops: // Only a balancer of streams sends a watch and a write of one connection to different servers.
+		case WatchLoops: // Only a gRPC load balancer sends a watch and a write of one connection to different servers.
 			a.Entry = OneOf(random, a.Entry, StreamBalancer)
 			a.Pause = time.Second
 			a.Deadline = LongDeadline

@@ -26,7 +26,7 @@ func DrawDiagnosis(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 2)), drawBase(seed)
 	p.Diagnose, p.Faults, p.Timing.FaultsDuringCreation = true, nil, false
 	p.Entry = AllAddresses
-	// Longer goroutine delays would add up to incidents that no fault has caused.
+	// Longer goroutine delays would add up, and `driftless explain` would report them although no fault was injected.
 	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond)
 	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = baseLimits(), 0, 0, nil
 	p.Load = Load{
@@ -42,7 +42,8 @@ func DrawDiagnosis(seed uint64) Plan {
 		ClockErrorMax:   OneOf(random, 0, 3*time.Second, 5*time.Hour),
 	}
 	for number := range OneOf(random, 0, 1, 1, 1, 1, 1, 1, 1, 2, 2) {
-		kinds := OneOf(random, // The kinds are grouped so that each cause is about equally likely.
+		// Kinds that `driftless explain` reports as one cause share a group, so that the causes are about equally likely.
+		kinds := OneOf(random,
 			[]Kind{Crash, PowerCut}, []Kind{Restart}, []Kind{Pause, Suspend}, []Kind{CutLinks, OneWayLinks, DeadLinks},
 			[]Kind{SlowLinks}, []Kind{SlowDisk, HungDisk}, []Kind{FullDisk}, []Kind{FailingDisk}, []Kind{SlowStateMachine},
 			[]Kind{Overload}, []Kind{WipedDisk}, []Kind{CrashLoop}, []Kind{FullQuota}, []Kind{ExpiredClient},

@@ -11,8 +11,8 @@ var machines = []MachineKind{
 	Custom, Store, Durable, Store, Store, Streaming, Store, Typed, Store, Durable, Store, Streaming, Store, Store,
 }
 
-// Other features also rotate with the seed. Their periods are coprime with each other and with the length of machines, so that all
-// combinations of features occur.
+// Some other features are chosen by the seed modulo one of these periods. The periods are coprime with each
+// other and with the length of machines, so that the features vary independently of each other.
 const (
 	accessEvery      = 5
 	autoJoinEvery    = 11
@@ -134,8 +134,8 @@ func DrawAdvice(seed uint64) Plan {
 // drillsPerSeed is large enough for 30 seeds to run each drill several times.
 const drillsPerSeed = 3
 
-// addDrills appends faults from the list of drills, which rotates with the seed. These faults can unfold in many ways, and need no
-// callers to find bugs. Pausing the callers therefore saves most of the cost of simulating the faults.
+// addDrills appends the next few suitable kinds from the list drills, starting at a position that depends on the seed.
+// These faults need no callers to find bugs, and pausing the callers saves most of the cost of simulating the faults.
 func (p *Plan) addDrills(random *rand.Rand) {
 	if p.Has(PersistentSlowness) {
 		return
@@ -190,8 +190,8 @@ func (p *Plan) drawMachineOptions(random *rand.Rand) {
 	}
 }
 
-// addFailover adds a fault that removes a server from a working cluster for longer than an election takes. Overlapping faults alone
-// would rarely test a failover, because they mostly hit a cluster that is already unavailable.
+// addFailover adds a fault that hits one server of a working cluster for longer than an election takes. Overlapping
+// faults alone would rarely test a failover, because they mostly hit a cluster that is already unavailable.
 func (p *Plan) addFailover(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
 		Kind:   OneOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk),
@@ -207,8 +207,8 @@ func (p *Plan) numberFaults() {
 	}
 }
 
-// addDegradation appends persistent slowness, which takes simulated minutes and is therefore not drawn like other faults. It
-// restores the default settings, because the manual's promises assume that the log does not fill up during one snapshot.
+// addDegradation appends persistent slowness, which takes simulated minutes and is therefore not drawn like other faults. It also
+// enlarges the log and lightens the load, because the manual's promises assume that the log does not fill up during one snapshot.
 func (p *Plan) addDegradation(random *rand.Rand) {
 	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
 	p.Cluster.Access, p.Load.CrowdSize = false, 0
@@ -221,8 +221,8 @@ func (p *Plan) addDegradation(random *rand.Rand) {
 	})
 }
 
-// drawKinds returns the kinds of a seed's faults. Two kinds rotate with the seed, so that even a short range of seeds covers the
-// rare kinds. The other kinds are drawn at random by weight.
+// drawKinds returns the kinds of a seed's faults. Two kinds are taken from choices by using the seed as an index,
+// so that even a short range of seeds covers the rare kinds. The other kinds are drawn at random by weight.
 func (p *Plan) drawKinds(random *rand.Rand) (kinds []choice) {
 	for _, turn := range []uint64{p.Seed, p.Seed + uint64(len(choices))/2} {
 		// Each pass through the list is shifted by one, so that a kind is not always combined with the same state machines.

@@ -88,8 +88,8 @@ func (p *Plan) addHardships(random *rand.Rand) {
 	}
 }
 
-// addCreations adds hardships that hit a cluster while it is being created. If the servers have to transfer an initial state, the
-// plan begins with such a creation, and usually ends with two more. Of the other plans, one in four begins that way.
+// addCreations adds hardships that hit a cluster while it is being created. If the servers must transfer an initial state, the plan
+// begins with an EarlyOutage fault, and usually ends with two Recreate faults. One in four other plans gets only the EarlyOutage.
 func (p *Plan) addCreations(random *rand.Rand) {
 	transfersState := p.Cluster.VaryingBytes || p.Cluster.ExistingData == UnequalCopies
 	if random.IntN(4) > 0 && !transfersState {
@@ -111,7 +111,7 @@ func (p *Plan) addCreations(random *rand.Rand) {
 
 const longOutageOneIn = 4
 
-// addLongOutage appends 45 to 60 seconds without a quorum, because other faults end before a client's backoff reaches its maximum.
+// addLongOutage appends 45 to 60 seconds without a quorum, because most faults end before a client's backoff reaches its maximum.
 func (p *Plan) addLongOutage(random *rand.Rand) {
 	cause := OneOf(random, Hardship{Pause, All}, Hardship{OneOf(random, Pause, Crash), Followers})
 	p.Faults = append(p.Faults, Fault{
@@ -120,7 +120,8 @@ func (p *Plan) addLongOutage(random *rand.Rand) {
 	})
 }
 
-// LongHardshipTime is the minimum duration of hardships that stay unchanged to reveal whether elections, logs or retries pile up.
+// LongHardshipTime is the duration from which a fault's hardships last long enough to test whether elections,
+// log entries or retries pile up.
 const LongHardshipTime = 3 * time.Minute
 
 // addLastingHardships appends hardships that stay unchanged for three to five minutes.

@@ -63,7 +63,7 @@ const (
 	LostFile       Kind = "lost-file"
 )
 
-// These faults are actions of an operator.
+// These faults involve the actions of an operator.
 const (
 	Transfer         Kind = "transfer"
 	Snapshot         Kind = "snapshot"
@@ -166,7 +166,8 @@ var choices = []choice{
 	{StaleLeader, 1, []Target{Leader}, []need{hasOperator, hasSpareVoter}},
 }
 
-// drills are the kinds for [Plan.addDrills]. The list's length is prime, so that each drill is combined with every feature.
+// drills are the kinds of fault that [Plan.addDrills] takes in turn. The list's length is prime, so that a drill
+// does not always coincide with the same kind of state machine.
 var drills = []Kind{
 	RolledBackDisk, Restore, Hardships, OperatorMistake, AddKeys, Move, StaleLeader, ScheduledBackups, LeftBehind, AddRemove,
 	Recover, Hardships, Backup, DamagedFile, PermanentLoss, Rebootstrap, WipedDisk,
@@ -178,7 +179,7 @@ var renamedKinds = map[string]Kind{
 	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
-// Access stands for changes of the access rules. They go on throughout a run, and are therefore not listed in Plan.Faults.
+// Access stands for changes of the access rules. With Cluster.Access they go on throughout a run, so Plan.Faults does not list them.
 const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].

@@ -11,7 +11,7 @@ import (
 type Limit struct {
 	Package, Name, Type string
 	Tiny                []int
-	Except              []string // These functions keep the constant, because it has another meaning there.
+	Except              []string // Except names the functions that keep the original value, because it has another meaning there.
 }
 
 // ChangesMax is the largest number of changes in a transaction of the workload.
@@ -68,7 +68,8 @@ func (p *Plan) drawLimits(random *rand.Rand) {
 			p.Limits[l.Name] = OneOf(random, l.Tiny...)
 		}
 	}
-	if p.Cluster.LogEntries < 512 { // Expiry ticks that each handle so few keys would fill a tiny log faster than it is compacted.
+	// Each batch of expiring keys takes a log entry, so such small batches would fill a tiny log faster than it is compacted.
+	if p.Cluster.LogEntries < 512 {
 		p.Limits["deletionsPerTick"], p.Limits["startsPerTick"] = 8*p.Limits["deletionsPerTick"], 8*p.Limits["startsPerTick"]
 	}
 	// A client must have fewer concurrent writes than there are sessions, or its writes could evict each other's sessions for ever.

@@ -17,9 +17,9 @@ type Load struct {
 	Keys       int
 	ValueBytes int             // ValueBytes is the maximum length of a long value.
 	LongOneIn  int             // One in so many values is long.
-	TTLs       []time.Duration // A key's TTL is at most one of these. If there is none, transactions set no TTL.
-	ThinkTime  time.Duration   // ThinkTime is the longest pause between a caller's requests, except during a burst.
-	Deadlines  []time.Duration // A request's timeout is at most one of these.
+	TTLs       []time.Duration // Each TTL is drawn up to a limit from this list. If the list is empty, callers set no TTL.
+	ThinkTime  time.Duration   // ThinkTime is the limit of the random pause between a caller's requests.
+	Deadlines  []time.Duration // A caller's timeout is drawn up to a limit from this list.
 
 	Watchers, Mirrors, Contenders int
 	// CrowdSize is the number of requests that are occasionally sent all at once, or 0 to send no such crowds.
@@ -28,7 +28,7 @@ type Load struct {
 	Duplicates bool
 	// DeletesLockKeys makes callers also delete the keys of locks.
 	DeletesLockKeys bool
-	// Nulls makes the JSON commands for a typed state machine contain null for each field that is not set.
+	// Nulls makes callers send the unused field Transaction as null in their JSON commands for a typed state machine.
 	Nulls bool
 }
 
@@ -104,7 +104,7 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	return l
 }
 
-// someOf returns a random subset of about half of the values, which is never empty. Some values appear twice.
+// someOf returns a random selection of about half of the values, which is never empty. A value may appear twice.
 func someOf[T any](random *rand.Rand, values ...T) (some []T) {
 	for len(some) == 0 {
 		for _, value := range values {

@@ -5,7 +5,7 @@ import "math/rand/v2"
 // A Milestone is a state change of a server. Faults are aimed at milestones, because the new state has not been exercised yet.
 type Milestone string
 
-// These are the milestones. Each value completes a sentence in the log.
+// These are the milestones. The log prints each value after the word "it", which refers to the server.
 const (
 	Started      Milestone = "has started"
 	NewTerm      Milestone = "has a new term"
@@ -17,8 +17,8 @@ const (
 	Applied      Milestone = "has applied a command"
 )
 
-// drawMilestones returns a value for Timing.FollowUpOneIn. Frequent milestones get a low probability, because they would otherwise
-// use up the few additional faults that are allowed.
+// drawMilestones returns a value for Timing.FollowUpOneIn. Frequent milestones get a low probability, because
+// they would otherwise use up the few strikes that may follow each planned fault.
 func drawMilestones(random *rand.Rand) map[Milestone]int {
 	oneIn := map[Milestone]int{Loaded: 1, Compacted: OneOf(random, 0, 20), Applied: OneOf(random, 0, 0, 200)}
 	for _, rare := range []Milestone{Started, NewTerm, Elected, SteppedDown, Reconfigured} {

@@ -49,9 +49,9 @@ const (
 	AllAddresses  Entry = "all addresses"
 	SomeAddresses Entry = "some addresses"
 	Names         Entry = "names"      // Each server has a host name, which follows the server when it moves.
-	Balancer      Entry = "a balancer" // A single address leads to any server that is ready.
+	Balancer      Entry = "a balancer" // A TCP load balancer sends each connection to a server that is ready.
 
-	// Only an [Application] uses the following entries.
+	// The following entries are never the value of Plan.Entry. See [ApplicationEntries] for their use.
 	Tunnel               Entry = "a tunnel" // A single address always leads to the same member.
 	StickyBalancer       Entry = "a sticky balancer"
 	StreamBalancer       Entry = "a balancer of streams"
@@ -81,7 +81,7 @@ type MachineKind string
 // These are the kinds of state machine.
 const (
 	Store     MachineKind = "store"
-	Custom    MachineKind = "custom"    // Custom has only the required methods.
+	Custom    MachineKind = "custom"    // Custom is the plainest kind, and keeps its state in memory.
 	Streaming MachineKind = "streaming" // Streaming can also freeze, stream and digest its state.
 	Durable   MachineKind = "durable"   // Durable keeps its state in a database, and its snapshots have no known length.
 	Typed     MachineKind = "typed"     // Package typed builds this state machine from a Go value.
@@ -103,7 +103,7 @@ type Cluster struct {
 	Servers       int
 	Machine       MachineKind
 	AutoJoin      bool // The servers create and join the cluster without an operator.
-	Invites       bool // The application adds and moves servers with Server.Invite.
+	Invites       bool // Some servers are added or moved with Server.Invite instead of an operator's command.
 	TLS           bool
 	Access        bool // Clients need certificates, and access rules restrict the tenants.
 	Tracing       bool
@@ -133,7 +133,7 @@ type Cluster struct {
 	OldBinaries, OldFeatureLevel uint32
 
 	ElectionTimeout time.Duration // Zero selects the default.
-	ClockErrorMax   time.Duration // ClockErrorMax is the largest error of a machine's wall clock.
+	ClockErrorMax   time.Duration // ClockErrorMax limits the random error of each machine's wall clock at the start of a run.
 }
 
 // A Timing describes the latencies of a run, and how often goroutines stall or unplanned faults begin.
@@ -144,10 +144,10 @@ type Timing struct {
 	DelayMax   time.Duration
 	// FaultsDuringCreation lets faults begin while the cluster is still being created.
 	FaultsDuringCreation bool
-	// Before most faults, about one in TrapOneIn sites is chosen to stall a goroutine. One in StrikeOneIn of the first visits
-	// to a site starts an additional fault. Zero disables either feature.
+	// Before most faults, about one in TrapOneIn branches of the product's code becomes a trap, which stalls a goroutine. While
+	// strikes are allowed, one in StrikeOneIn of the first few visits to a site starts a strike. Zero disables either feature.
 	TrapOneIn, StrikeOneIn int
-	// FollowUpOneIn says for each milestone that one in so many occurrences starts an additional fault. Zero means never.
+	// FollowUpOneIn says for each milestone that one in so many occurrences starts a strike, while strikes are allowed. Zero means never.
 	FollowUpOneIn map[Milestone]int
 }
 
@@ -171,7 +171,7 @@ type Fault struct {
 	Number   int // Number is the fault's position in the seed's complete plan, starting at 1.
 	Kind     Kind
 	Target   Target
-	After    time.Duration // After is the delay since the previous fault began, or since it ended if it ran alone.
+	After    time.Duration // After is the minimum delay since the previous fault began, or since it ended if it ran alone.
 	Duration time.Duration
 	// AwaitsService delays the fault until the earlier faults have ended, and a client has had time to complete a write.
 	AwaitsService bool
@@ -213,7 +213,7 @@ func (p Plan) Has(kind Kind) bool {
 	})
 }
 
-// KeepsCluster reports whether the same cluster answers at the members' addresses throughout the run.
+// KeepsCluster reports whether the plan has no fault that could make a different cluster answer at the members' addresses.
 func (p Plan) KeepsCluster() bool {
 	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, ForeignServer, UnrepairedDamage}, p.Has)
 }

@@ -15,8 +15,9 @@ import (
 // allRoutesTimeout is long enough for the requests of [Workload.SendOnAllRoutes] to outlast most faults.
 const allRoutesTimeout = 4 * time.Second
 
-// SendOnAllRoutes sends a write and a read through every route at once, mostly to the given server, without waiting for the responses.
-// Callers that pick their own time and server would rarely have a request in flight where a fault strikes.
+// SendOnAllRoutes starts a write and a read through the Go client, gRPC and HTTP, and also in-process for a custom state machine.
+// Where the route allows it, most of these requests go to the given server, because the callers would rarely have a request in
+// flight where a fault hits. It does not wait for the responses, and does nothing while the callers are paused or with --diagnose.
 func (wl *Workload) SendOnAllRoutes(at *world.Machine) {
 	if wl.paused || wl.world.Plan.Diagnose {
 		return
@@ -44,7 +45,7 @@ func (wl *Workload) SendOnAllRoutes(at *world.Machine) {
 	}
 }
 
-// tinySessionsMax is the size of the largest session table that the callers fill within seconds.
+// tinySessionsMax is the largest size at which a session table counts as tiny, because the callers fill it within seconds.
 const tinySessionsMax = 16
 
 func (wl *Workload) sessionsMax() int {
@@ -54,7 +55,7 @@ func (wl *Workload) sessionsMax() int {
 	return wl.world.Plan.Limits["sessionsMax"]
 }
 
-// EvictSessions evicts all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
+// EvictSessions tries to evict all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
 func (wl *Workload) EvictSessions(at *world.Machine) {
 	count := wl.sessionsMax()
 	if p := at.Process; p != nil && p.Service != nil && count <= tinySessionsMax {
@@ -77,8 +78,8 @@ func (wl *Workload) begin(task func(*host)) {
 	})
 }
 
-// replayAt starts a few watches at old revisions on one server. They share a prefix, because a server remembers
-// how far it has sent each prefix.
+// replayAt runs up to three watches from old revisions on one server, one after the other, and has the model check their events.
+// The watches use the same prefix, because a server keeps state for each watched prefix that a later watch could get wrong.
 func (h *host) replayAt(m *world.Machine) {
 	prefix := seeded.OneOf("", prefixes[0], prefixes[0]+"0", h.drawPrefix())
 	for count := 1 + rand.N(3); count > 0 && h.world.Cluster != 0; count-- {
@@ -95,7 +96,8 @@ func (h *host) replayAt(m *world.Machine) {
 	}
 }
 
-// CheckWatchHistory checks parts of a server's watch history, and returns when it is done. It does nothing for a custom state machine.
+// CheckWatchHistory replays recent changes from a server's watch history, and compares them with the model. It
+// does nothing for a custom state machine.
 func (wl *Workload) CheckWatchHistory(at *world.Machine) {
 	if !wl.custom() {
 		seeded.OneOf(wl.hosts...).replayAt(at)

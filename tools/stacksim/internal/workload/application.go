@@ -21,13 +21,13 @@ import (
 var ApplicationHosts = []string{memhosts.Host(221), memhosts.Host(222), memhosts.Host(223), memhosts.Host(224)}
 
 const (
-	// tickKey is the key that applications write, read and watch. No other client changes it.
+	// tickKey is the key that the applications with the habit plan.Writes keep changing, and that other applications read or watch.
 	tickKey  = "t/tick"
 	largeKey = "u/large"
-	// largeBytes is the size of a large value. On the slowest link, sending it takes twice the Go client's first wait for a
-	// follower.
+	// largeBytes is the size of a large value. On the slowest link, sending it takes about six seconds, which is
+	// long enough for a faulty Go client to give up on the server and resend the value.
 	largeBytes = 100_000
-	// lockTTL is the TTL for which docs/program/failover.md promises that a lock survives a failover.
+	// lockTTL is a TTL with which, according to docs/program/failover.md, a lock usually survives a failover.
 	lockTTL = 10 * time.Second
 )
 
@@ -70,8 +70,8 @@ func (wl *Workload) startApplications(ctx context.Context) {
 	})
 }
 
-// run runs the application until its cluster is replaced. If another cluster could answer at the same addresses, run returns at
-// once until the ID of the right cluster is known.
+// run repeats the application's calls until the cluster is replaced or the context ends. If another cluster could answer at
+// the same addresses and the ID of the right cluster is not known yet, run returns at once, and its caller tries again later.
 func (a *application) run(ctx context.Context) {
 	w := a.world
 	a.generation = w.Model.Generation()
@@ -103,7 +103,7 @@ func (a *application) run(ctx context.Context) {
 }
 
 func (a *application) renewClient() {
-	_ = a.client.Close() // Package world checks that no connection stays open.
+	_ = a.client.Close() // The error is ignored, because package world checks that no connection stays open.
 	a.client = a.newClient(a.entryAddresses, a.cluster)
 }
 
@@ -116,7 +116,7 @@ func (a *application) newTickRead() *request {
 }
 
 func (a *application) act(ctx context.Context, turn int) {
-	switch a.Habit { // The errors are ignored, because application.call has recorded them.
+	switch a.Habit { // The errors are ignored, because checkWait fails the run if the application is not served in time.
 	case plan.Reads, plan.StaleReads:
 		_ = a.send(ctx, a.newTickRead())
 	case plan.LargeValues:
@@ -140,7 +140,7 @@ func (a *application) act(ctx context.Context, turn int) {
 	}
 }
 
-// deadline returns the timeout for each call. With slow disks it is long, as a real application would have to configure it.
+// deadline returns the timeout for a call. With slow disks the timeout is long, as it would have to be in a real application.
 func (a *application) deadline() time.Duration {
 	if a.world.HasSlowDisks() {
 		return plan.LongDeadline
@@ -195,7 +195,7 @@ func (a *application) mirror(ctx context.Context) {
 	}
 }
 
-// holdLock acquires a new lock, and holds it for a while. The run fails if the lock is lost without a fault.
+// holdLock acquires a new lock, and holds it for a while. The run fails if the lock is lost although no recent fault explains the loss.
 func (a *application) holdLock(ctx context.Context) {
 	w, wanted := a.world, &claim{key: a.newLastingClaim().key, ttl: lockTTL}
 	if !a.isSupported(newWrite(model.Transact)) {

@@ -19,15 +19,16 @@ const (
 	feedBytes, feedInterval     = 3000, 500 * time.Millisecond
 )
 
-// isFailoverDue reports whether the application may be going through a failover: hardships have recently changed or have all been
-// repaired, or the application is still waiting, and the cluster has a quorum.
+// isFailoverDue reports whether the application may be going through a failover. That requires World.HasHardships,
+// a quorum, fast disks, and a time limit for serving the application. In addition, the faults must have changed in
+// the last two seconds, or the application must still be waiting, or the hardships must all have been repaired.
 func (a *application) isFailoverDue() bool {
 	w := a.world
 	isRecent := w.Now()-w.LastFaultChange() < 2*time.Second || a.since != 0
 	return w.HasHardships && w.HasQuorum() && !w.HasSlowDisks() && a.exemption() == "" && (isRecent || w.FailoverAllowance == 0)
 }
 
-// writeSteadily starts writes at a fixed rate, even if earlier writes are still waiting for their responses.
+// writeSteadily starts writes at a fixed rate during a failover, even if earlier writes are still waiting for their responses.
 func (a *application) writeSteadily(ctx context.Context) {
 	var writes sync.WaitGroup
 	for a.isFailoverDue() && seeded.Sleep(ctx, steadyInterval) {

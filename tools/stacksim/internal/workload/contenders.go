@@ -27,8 +27,8 @@ func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
 	c.own = h.newClient(h.entryAddresses(), 0)
-	defer c.own.Close() //nolint:errcheck // as in host.close
-	// Send a read first, because a client accepts any cluster as its own until it has been served.
+	defer c.own.Close() //nolint:errcheck // Package world checks that no connection stays open.
+	// A new Go client ties itself to the first cluster that serves it. So read a key now, before a server of another cluster appears.
 	if h.world.Plan.Has(plan.ForeignServer) {
 		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
 	}
@@ -88,7 +88,7 @@ func (c *contender) giveUpEarly(ctx context.Context) {
 	w, wanted := c.world, c.newLastingClaim()
 	patience := rand.N(6*w.Plan.Timing.Network + 2*w.Plan.Timing.Sync)
 	own, isScript := c.own, rand.N(3) == 0 && w.Cluster != 0
-	if isScript { // A script closes its client as soon as the call returns.
+	if isScript { // Act like a short-lived program, which closes its client as soon as the call returns.
 		own, patience = c.newClient(w.Addresses(), w.Cluster), patience+rand.N(12*w.Plan.Timing.Network)
 		defer func() { c.locks.checkClosed(wanted, own.Close()) }()
 	}
@@ -163,7 +163,7 @@ func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
 	return nil
 }
 
-// release unlocks a lock. It ignores errors, because the lock then expires.
+// release tries to unlock a lock. It ignores errors, because a lock that is not released expires after its TTL.
 func (h *host) release(c *claim) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -48,7 +48,8 @@ func (r *request) encodeForStore() []byte {
 		return kv.GetQuestion(r.Range.Key)
 	}
 	from := max(r.Range.Prefix, r.Range.After+"\x00")
-	if len(from) > kv.KeyBytesMax { // After has the maximum length, so no key lies between After and its prefix end.
+	// Range.After has the maximum length, so it is not a prefix of any other key, and the range can start at its PrefixEnd.
+	if len(from) > kv.KeyBytesMax {
 		from = kv.PrefixEnd(r.Range.After)
 	}
 	return world.Must(kv.RangeQuestion(from, kv.PrefixEnd(r.Range.Prefix), uint32(r.Range.Limit)))

@@ -17,8 +17,8 @@ func (wl *Workload) Put(name string, valueBytes int, timeout time.Duration) erro
 	return wl.perform(context.Background(), name, wl.hosts[0].viaClient, wl.newPut(prefixes[1]+name, valueBytes), timeout)
 }
 
-// PutBehindBalancer writes over HTTP to a random running server, and retries once, as a change of leader may require. The ordinary
-// HTTP callers can't reveal an outage, because they also cancel healthy requests and dial stopped servers.
+// PutBehindBalancer writes over HTTP to a random running server, as a load balancer would, and retries once in case the leader has
+// changed. Its errors show an outage, unlike those of the ordinary HTTP callers, which also cancel requests and dial stopped servers.
 func (wl *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 	put := func() error {
 		r := wl.newPut(prefixes[1]+name, 0)
@@ -38,7 +38,8 @@ func (wl *Workload) PutBehindBalancer(name string, timeout time.Duration) error 
 	return put()
 }
 
-// NewReader creates an extra client with its own TLS settings, and returns a function that reads a key. The model is not told.
+// NewReader creates an extra client with its own TLS settings. The function read reads a random key without
+// having the model check the result, and end closes the client.
 func (wl *Workload) NewReader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
 	h := wl.newHost(Hosts[1], settings)
 	send := h.newRoute(via)

@@ -33,7 +33,7 @@ type directCaller struct {
 	*Workload
 	transport         transport
 	session, sequence uint64
-	sent              []sentWrite // These are the latest writes that may have taken effect.
+	sent              []sentWrite // sent has the latest writes that may have taken effect, if Load.Duplicates is set.
 }
 
 var errNumberReused = errors.New("the number was used before")

@@ -19,14 +19,14 @@ func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error)
 	return outcome, err
 }
 
-// viaNewClient is the route of a script, which creates a new Go client for each request.
+// viaNewClient is the route that creates a new Go client for each request, as a shell script would.
 func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := h.clusterFor(r)
 	if err != nil {
 		return model.Refused, err
 	}
 	c := h.newClient(seeded.OneOf(h.world.Endpoints(h.world.Plan.Entry), []string{h.anyServer()}), cluster)
-	defer c.Close() //nolint:errcheck // as in host.close
+	defer c.Close() //nolint:errcheck // Package world checks that no connection stays open.
 	defer time.AfterFunc(h.drawTimeout(), func() { _ = c.Close() }).Stop()
 	return h.sendWith(ctx, c, r)
 }

@@ -22,7 +22,8 @@ import (
 // A grpcTransport sends requests with the generated gRPC stubs, without the Go client.
 type grpcTransport struct{ *host }
 
-// withMetadata adds the cluster ID, and asks the server to forward the call: always in a quiet round, and otherwise half the time.
+// withMetadata adds the destination's cluster ID, if any. It also asks the server to forward the call: to the
+// leader while World.Quiet is set, and otherwise, for half of the calls, to the leader or a random member.
 func (t grpcTransport) withMetadata(ctx context.Context, to destination) context.Context {
 	if to.cluster != 0 {
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", to.cluster))

@@ -81,8 +81,8 @@ const failedWaitersTime = 5 * time.Second
 // doomedHost is the machine of a client that fails while it holds a lock or waits for a lock.
 var doomedHost = memhosts.Host(203)
 
-// handOverPastFailures has a client hold a lock and queue more waiters for it. It then freezes that client, kills it, or cuts its
-// power. The next healthy waiter must get the lock soon after the lock has expired.
+// handOverPastFailures has a client acquire a lock, and wait for the same lock in further calls. It then freezes that
+// client, and may also kill it or cut its power. A healthy waiter must get the lock soon after the lock has expired.
 func (wl *Workload) handOverPastFailures(within time.Duration) {
 	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
 	w, h, key := wl.world, seeded.OneOf(wl.hosts...), wl.newLastingClaim().key
@@ -99,7 +99,7 @@ func (wl *Workload) handOverPastFailures(within time.Duration) {
 	program.Go(func() {
 		failing.Enter()
 		own := doomed.newClient(wl.entryAddresses(), w.Cluster)
-		defer own.Close() //nolint:errcheck // as in host.close
+		defer own.Close() //nolint:errcheck // Package world checks that no connection stays open.
 		var calls sync.WaitGroup
 		for range 1 + waiters {
 			// HTTP waiters are used only with a power cut, because a server can't detect that an HTTP client is frozen.
@@ -172,7 +172,7 @@ func (h *host) revoke(c *claim, within time.Duration) {
 	}
 	change := newWrite(model.Delete).with(c.key, nil, 0)
 	if rand.N(2) == 0 && !h.HasSmallQuota() && c.ttl > time.Minute {
-		defer send(change) //nolint:errcheck // The next waiter fails if the lock stays taken.
+		defer send(change) //nolint:errcheck // If the lock stays taken, the next waiter fails the run.
 		change = h.newPut(c.key, 0)
 	}
 	err := send(change)

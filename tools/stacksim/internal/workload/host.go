@@ -34,11 +34,11 @@ type host struct {
 	byteTime time.Duration // byteTime is the time per byte on the Go clients' connections, or 0 for no limit.
 	tls      *tls.Config
 	client   *client.Client
-	served   bool                        // served is set once client has had a response, and so is tied to a cluster.
+	served   bool                        // served is set once viaClient has succeeded, which ties client to that cluster.
 	grpc     map[string]*grpc.ClientConn // The keys are server addresses.
 	http     *http.Client
 
-	rareKeysSent *int // rareKeysSent counts how often rareKey was sent. It is nil unless the host belongs to a rare writer.
+	rareKeysSent *int // rareKeysSent counts how often rareKey was sent. It is nil except in writeRarely's copy of a host.
 }
 
 func (wl *Workload) newHost(address string, settings *tls.Config) *host {
@@ -102,7 +102,7 @@ func (h *host) close() {
 	h.http.CloseIdleConnections()
 }
 
-// anyServer returns the address of a random member. During a quiet round, it picks only among the running members.
+// anyServer returns the address of a random member. While World.Quiet is set, it prefers the members that are running.
 func (wl *Workload) anyServer() string {
 	members := wl.world.Members()
 	running := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool { return m.Process == nil })

@@ -31,7 +31,7 @@ type httpError struct {
 // Error implements error.
 func (e *httpError) Error() string { return e.Reason + ": " + e.Message }
 
-// An httpAnswer can hold any JSON response, or one line of a watch or list stream.
+// An httpAnswer has the fields that the workload reads from a JSON response, or from one line of a watch or list stream.
 type httpAnswer struct {
 	Key, Value, TTL                string
 	Base64                         []byte
@@ -68,7 +68,7 @@ func (t httpTransport) roundTrip(ctx context.Context, sent *http.Request) (body 
 	if err != nil {
 		return nil, 0, err
 	}
-	defer response.Body.Close() //nolint:errcheck // it was only read
+	defer response.Body.Close() //nolint:errcheck // Closing a response body can't lose data.
 	if body, err = io.ReadAll(response.Body); err != nil || response.StatusCode == http.StatusOK {
 		cluster, _ = strconv.ParseUint(response.Header.Get("Driftless-Cluster"), 16, 64) // A missing header is parsed as 0.
 		return body, cluster, err

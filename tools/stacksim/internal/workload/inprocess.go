@@ -16,9 +16,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// An inProcessCaller runs inside a server's process. It uses Service.Server, which serves reads of a custom state machine but
-// refuses commands. If a command is acknowledged nevertheless, the model checks it like any other write. The caller also proposes
-// through Service.Lead, even for terms that have ended, and uses Service.Apply and Service.Barrier.
+// An inProcessCaller calls a service's Go methods directly, as a program that embeds the service would. It reads through
+// Service.Server or after Service.Barrier, and writes through Service.Apply or a term from Service.Lead, even if that term has ended.
+// It also sends commands to Service.Server, which should refuse them. The model checks an acknowledged command like any other write.
 type inProcessCaller struct {
 	*Workload
 	idle *server.Call // idle is a completed call that the next request reuses, or nil.

@@ -15,7 +15,7 @@ import (
 // lockKeys are the names of the contended locks. One name is a prefix of the other, to catch code that confuses them.
 var lockKeys = []string{model.LockPrefix + "a", model.LockPrefix + "ab"}
 
-// A claim is one attempt to acquire a lock. Its unique value identifies the claim in the model's events.
+// A claim is one attempt to acquire a lock. It writes a unique value, by which locks.changed recognizes the claim's key in the model.
 type claim struct {
 	key, value        string
 	ttl               time.Duration
@@ -89,6 +89,7 @@ func (l *locks) check(c *claim) {
 }
 
 // checkWasTaken checks that a call fails with ErrLocked only if the lock was held at some time during the call.
+// It skips the check if the plan may replace the cluster.
 func (l *locks) checkWasTaken(c *claim, began time.Duration) {
 	w, last := l.world, l.owners[c.key]
 	if errors.Is(c.failure, client.ErrLocked) && w.Plan.KeepsCluster() && (last == nil || last.gone && last.goneAt < began) {

@@ -20,11 +20,12 @@ type RoundLimit struct {
 	Within time.Duration
 	// AfterFailover says that a server has just failed or handed over the leadership, so that a single attempt may get no response.
 	AfterFailover bool
-	// AfterPowerLoss says that a server has lost power, so a watch may be stuck on it for a while. Only applications check that delay.
+	// AfterPowerLoss says that a server has lost power. A watch may then be stuck for a while, so the round does not check the watchers.
 	AfterPowerLoss bool
 }
 
-// PauseCallers also waits for the callers' running requests. Watchers continue, and applications stay active during hardships.
+// PauseCallers stops the callers from starting requests until resume is called, and waits for their running
+// requests. Watchers continue, and applications stay active during hardships.
 func (wl *Workload) PauseCallers() (resume func()) {
 	wasPaused := wl.paused
 	wl.paused = true
@@ -37,15 +38,15 @@ func (wl *Workload) PauseCallers() (resume func()) {
 	return func() { wl.paused = wasPaused }
 }
 
-// QuietRound sends a few requests at once, or sometimes a crowd. Each request must be answered in time, and its change must reach the
-// watchers in time. There is no other traffic that could hide a lost wake-up in the server.
+// QuietRound sends a few requests at once, or sometimes Load.CrowdSize requests, while no other traffic could hide a lost wake-up
+// in a server. Each request must be answered in time. Except after a power loss, the changes must also reach the watchers in time.
 func (wl *Workload) QuietRound(d RoundLimit) {
 	w := wl.world
 	w.Result.Events["quiet rounds"]++
 	var all sync.WaitGroup
 	count := 1 + rand.N(3)
 	if rand.N(6) == 0 && !d.AfterFailover {
-		defer time.Sleep(time.Second) // A crowd may fill a tiny log, which is compacted only twice a second.
+		defer time.Sleep(time.Second) // So many requests may fill a tiny log, so give the servers time to compact it afterwards.
 		count = max(count, w.Plan.Load.CrowdSize)
 		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may force the requests to run one at a time.
 	}

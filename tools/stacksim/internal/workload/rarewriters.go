@@ -19,8 +19,8 @@ const (
 	rarePause = 10 * time.Second
 )
 
-// WriteRarely has one client per entry write every ten seconds until the context ends. It is called while the faults stay the same.
-// A client may resend its first writes, but the number of resends must not grow with the duration of the faults.
+// WriteRarely starts one client for each of [plan.ApplicationEntries], which writes every ten seconds until the context ends.
+// The faults must stay the same meanwhile. The run fails if a client resends its writes more than resendsMax times in total.
 func (wl *Workload) WriteRarely(ctx context.Context) {
 	var writers sync.WaitGroup
 	for _, entry := range plan.ApplicationEntries() {
@@ -34,7 +34,7 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 	h := *wl.hosts[0]
 	h.rareKeysSent = new(int)
 	c := h.newClient(wl.world.Endpoints(entry), wl.world.Cluster)
-	defer c.Close() //nolint:errcheck // The world checks that no connection stays open.
+	defer c.Close() //nolint:errcheck // Package world checks that no connection stays open.
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
 	for repetitions := 0; seeded.Sleep(ctx, rarePause); {
 		put := wl.newPut(rareKey, 0)

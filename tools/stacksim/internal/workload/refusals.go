@@ -49,7 +49,7 @@ func (wl *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 	}
 }
 
-// transientReasons are plausible for any single attempt. The invariants served and prompt limit how long they may persist.
+// transientReasons are plausible for any single attempt. The invariants result.Served and result.Prompt limit how long they may persist.
 var transientReasons = []string{
 	protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull, protocol.Stopped,
 	protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled, protocol.ChangePending,

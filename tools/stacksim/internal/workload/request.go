@@ -26,11 +26,11 @@ var oddKeys = []string{"a", "a/", "a0", "a/0\x00", "b//é %2F?+", "b/\U0010FFFF"
 // A request is a [model.Request] together with the details that are needed to send it, but that the model does not keep.
 type request struct {
 	model.Request
-	values [][]byte // These are the full values of the command's changes. The model keeps only labels.
+	values [][]byte // These are the full values of the command's changes. The model keeps only their fingerprints.
 	lease  bool
 	drawn  bool // The request is a caller's random request, so CancelCalls may cancel it.
 
-	// at, unless it is nil, is the server to which the request is sent, without a session. The Go client's routes ignore it.
+	// at, unless it is nil, is the server to which a directCaller or an inProcessCaller sends the request, without a session.
 	at *world.Machine
 	// pageItems is the page size if the request lists all pages of a range, and 0 for any other request.
 	pageItems int

@@ -22,7 +22,7 @@ import (
 
 const (
 	checkInterval = 250 * time.Millisecond
-	// FailoverTime is the longest delay that docs/program/failover.md allows for one fault. It doubles behind a load balancer.
+	// FailoverTime is the delay that docs/program/failover.md allows when a server crashes, freezes or is cut off from its peers.
 	FailoverTime = 5 * time.Second
 	// searchTime is how long docs/program/watches.md lets a watch wait for a server that does not respond.
 	searchTime = 13 * time.Second
@@ -32,16 +32,16 @@ const (
 	symptomTime = 15 * time.Second
 )
 
-// A wait records how long an application has been waiting to be served. Each time is 0 until its event has happened.
+// A wait records how long an application has been waiting to be served. A time is 0 if it has not been recorded during this wait.
 type wait struct {
 	servedAt time.Duration
 	since    time.Duration // since is when the application began to wait, or 0 if it is not waiting.
 	calledAt time.Duration // calledAt is when the running call began.
 	triedAt  time.Duration // triedAt is the latest time at which the application is known to have been trying.
-	exemptAt time.Duration // exemptAt is the latest time at which an exemption applied to the application.
+	exemptAt time.Duration // exemptAt is the latest time at which application.exemption lifted the time limit.
 	err      error
 	isTimed  bool // The time limit has been running during this wait.
-	isExempt bool // An exemption was counted for this wait.
+	isExempt bool // The run's result already counts an exemption from the time limit for this wait.
 }
 
 func (a *application) noteWaiting() { a.since = cmp.Or(a.since, a.world.Now()) }
@@ -63,14 +63,14 @@ func (a *application) hasRoute() bool {
 	})
 }
 
-// mayBeMisrouted reports whether a load balancer of connections may pick m although this application can't reach m. The balancer's
-// health check can't detect a fault that affects only one client.
+// mayBeMisrouted reports whether a TCP load balancer may pick m although this application can't reach m. The
+// load balancer's health check can't detect a fault that affects only one client.
 func (a *application) mayBeMisrouted(m *world.Machine) bool {
 	mayBeChosen := a.Entry == plan.Balancer || (a.Entry == plan.StickyBalancer && m == a.world.LastBackend(a.Entry))
 	return mayBeChosen && slices.Contains(m.Unreachable, a.address)
 }
 
-// exemption returns the documented limit that currently lets the application wait indefinitely, or "" if none applies.
+// exemption returns the reason why the application currently has no time limit for being served, or "" if the limit applies.
 func (a *application) exemption() result.Exemption {
 	switch {
 	case !a.hasRoute():
@@ -99,7 +99,7 @@ func (a *application) limit() time.Duration {
 	return limit
 }
 
-// checkWait checks the invariant served: it fails the run if the application has waited for longer than the manual allows.
+// checkWait checks the invariant result.Served: it fails the run if the application has waited for longer than the manual allows.
 func (a *application) checkWait() {
 	w, now := a.world, a.world.Now()
 	if a.restart != nil && a.generation != w.Model.Generation() {
@@ -121,8 +121,8 @@ func (a *application) checkWait() {
 	if exemption != "" {
 		a.exemptAt = now
 	}
-	// The time limit starts only after the client's backoff, if a transient fault or a blocked route has kept the application
-	// waiting.
+	// If a transient fault or an exemption has kept the application waiting, its client may be backing off. The time
+	// limit then starts only after that backoff.
 	timedFrom := max(a.since, w.FailoverStart(), world.AfterBackoff(a.since, max(a.exemptAt, w.LastTransientFault())))
 	if a.triedAt > timedFrom && !a.isTimed {
 		a.isTimed = true
@@ -147,8 +147,8 @@ func (a *application) mayResendValue() bool {
 	return a.Habit == plan.LargeValues && a.Entry.IsBalancer() && a.ByteTime > plan.SlowestByteTime/4
 }
 
-// isSearching reports whether the application's watch may be asking the members for its next change. That happens if no healthy
-// server has the change, or if a fault hit a new watch before its first change.
+// isSearching reports whether the application's Go client may be trying each member in turn to find a watch's next
+// change. That happens if no healthy server has the change, or if a fault hit a new watch before its first change.
 func (a *application) isSearching() bool {
 	if a.Habit == plan.NewWatches && a.since <= a.world.LastFaultChange()+checkInterval {
 		return true
@@ -163,8 +163,8 @@ func (a *application) exempt(exemption result.Exemption) {
 	}
 }
 
-// AwaitApplications waits until each application has been served once more, or is idle or exempt, or until the quorum is lost. It
-// needs no timeout, because checkWait fails the run if an application waits too long.
+// AwaitApplications waits until each application has been served once more, is idle, or has no time limit, or
+// until the quorum is lost. It needs no timeout, because checkWait fails the run if an application waits too long.
 func (wl *Workload) AwaitApplications() {
 	w, began := wl.world, wl.world.Now()
 	isOwed := func(a *application) bool {
@@ -188,7 +188,7 @@ func (wl *Workload) WaitingApplication() string {
 	return ""
 }
 
-// IsRefusedBy sends one write to a server, and reports whether the write failed for a reason that is not the caller's fault.
+// IsRefusedBy sends one write to a server, and reports whether the write failed with NO_LEADER, LOG_FULL or OUTCOME_UNKNOWN.
 func (wl *Workload) IsRefusedBy(m *world.Machine) bool {
 	deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	deletion.at = m

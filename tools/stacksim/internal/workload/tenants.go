@@ -28,8 +28,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A tenant is a client whose permissions change during the run. It tries every API whether or not the access rules allow it, and
-// the model checks that the tenant gets only what it was permitted to get.
+// A tenant is a client whose permissions change during the run. It makes its calls whether or not the access
+// rules allow them, and the model checks that the tenant gets only what it was permitted to get.
 type tenant struct {
 	*host
 	holder *model.Identity
@@ -96,7 +96,8 @@ func (t *tenant) count(err error) {
 	}
 }
 
-// anyDestination returns a random server. It always names a cluster ID, because a foreign cluster has no access rules.
+// anyDestination returns a random server. It always names a cluster ID, because a server of another cluster has
+// no access rules, and would otherwise serve the tenant.
 func (t *tenant) anyDestination() destination {
 	return destination{address: t.anyServer(), cluster: cmp.Or(t.world.Cluster, math.MaxUint64)}
 }
@@ -139,7 +140,8 @@ func (t *tenant) borrowSession(ctx context.Context) {
 	}
 }
 
-// callOperatorMethod sends an empty request to a random method of the operators' services. Only the status methods may succeed.
+// callOperatorMethod sends an empty request to a random method of the operators' services. Only Cluster.Status
+// and FlightRecorder.Recent may succeed for a tenant.
 func (t *tenant) callOperatorMethod(ctx context.Context) {
 	name := seeded.OneOf[protoreflect.Name]("Cluster", "Cluster", "Cluster", "Recovery", "FlightRecorder")
 	methods := api.File_driftless_proto.Services().ByName(name).Methods()
@@ -214,7 +216,7 @@ func (t *tenant) watchOverHTTP(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	defer response.Body.Close() //nolint:errcheck // it was only read
+	defer response.Body.Close() //nolint:errcheck // Closing a response body can't lose data.
 	for lines, again := json.NewDecoder(response.Body), true; again; {
 		var line httpAnswer
 		if err = lines.Decode(&line); line.Error != nil {
@@ -224,7 +226,7 @@ func (t *tenant) watchOverHTTP(ctx context.Context) {
 	}
 }
 
-// tenantLock is the lock for which the tenants compete. They never release it, so that later attempts have to queue.
+// tenantLock is the lock for which the tenants compete. They leave it to expire, so that later attempts often have to queue.
 const tenantLock = model.LockPrefix + "tenants"
 
 func (t *tenant) acquireLock(context.Context) {

@@ -38,10 +38,12 @@ func (w *watcher) errorBefore(revision uint64) error {
 	return fmt.Errorf("%s has not reached revision %d", w.name, revision)
 }
 
-// A watchFunc delivers a cluster's changes to a watcher, and resumes after interruptions, until the watch ends permanently.
+// A watchFunc delivers a cluster's changes to a watcher, and resumes after interruptions. It returns an error if
+// the watch can't continue, and may return nil at any time to let the watcher start a new watch.
 type watchFunc func(ctx context.Context, cluster uint64, w *watcher) error
 
-// startWatcher starts a watcher. Whenever its watch ends, as when the servers have discarded its next change, it starts another.
+// startWatcher starts a goroutine that watches a random prefix or key. When the watch ends, for example because
+// the servers have discarded the history that it needs, the goroutine starts a new watch.
 func (h *host) startWatcher(ctx context.Context, name string) {
 	w := &watcher{name: name}
 	h.watchers = append(h.watchers, w)
@@ -69,7 +71,7 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 			follow := seeded.OneOf[watchFunc](h.watchViaClient, httpTransport{h}.watch)
 			switch err := follow(ctx, read.Page.Cluster, w); {
 			case ctx.Err() != nil || err == nil:
-			case isForgotten(err) && w.began < h.world.ForeignServerUntil: // A foreign cluster reports every revision as forgotten.
+			case isForgotten(err) && w.began < h.world.ForeignServerUntil: // A server of another cluster may have answered the watch.
 				h.world.Exempt(result.WatchHistoryLost)
 			case isForgotten(err):
 				h.world.Logf(name, "%v", err)
@@ -93,7 +95,8 @@ func (wl *Workload) checkEnd(w *watcher, err error) {
 	}
 }
 
-// settleWatchers tells the model that each watch "from now on" that was requested over two seconds ago has started by now.
+// settleWatchers bounds the unknown start revision of the watches that were requested without a revision. If such a
+// watch was requested over two seconds ago, the model may assume that it started no later than the current revision.
 func (wl *Workload) settleWatchers() {
 	for _, w := range wl.watchers {
 		if w.tracked != nil && wl.world.Now()-w.began > 2*time.Second {
@@ -102,7 +105,7 @@ func (wl *Workload) settleWatchers() {
 	}
 }
 
-// takesBreak randomly reports that a watcher should stop for a while, and then resume after its last event.
+// takesBreak decides at random whether a watcher stops reading for a while, and later resumes after the last change that it received.
 func (wl *Workload) takesBreak() bool { return !wl.paused && rand.N(40) == 0 }
 
 // watchViaClient watches through the Go client, which is responsible for reconnecting after faults.
@@ -169,7 +172,8 @@ func (wl *Workload) deliver(w *watcher, e model.Event) {
 	w.tracked.Deliver(e)
 }
 
-// watch watches over HTTP. Whenever the stream ends, it resumes at a random server after the last revision received.
+// watch watches over HTTP until the context ends or a server no longer has the next change. When a stream ends
+// for another reason, the watch resumes at a random server after the last revision received.
 func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (err error) {
 	for !isForgotten(err) && seeded.Sleep(ctx, rand.N(400*time.Millisecond)) {
 		query := url.Values{"prefix": {w.tracked.Prefix}, "after": {fmt.Sprint(w.tracked.Reached)}}
@@ -188,7 +192,8 @@ func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (e
 	return err
 }
 
-// watchSilenceMax is how long a watcher waits before it considers its connection dead. Progress lines come every 5 seconds.
+// watchSilenceMax is how long an HTTP watcher waits for a line before it reconnects. If the watcher has asked
+// for progress lines, a healthy server sends a line at least every 5 seconds.
 const watchSilenceMax = 6 * time.Second
 
 func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *watcher) error {
@@ -200,7 +205,7 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *wat
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close() //nolint:errcheck // it was only read
+	defer response.Body.Close() //nolint:errcheck // Closing a response body can't lose data.
 	if w.waiting = response.StatusCode == http.StatusOK; w.waiting {
 		w.tracked.Latest = min(w.tracked.Latest, t.world.Model.CurrentState().Revision)
 	}

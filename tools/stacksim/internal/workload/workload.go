@@ -9,8 +9,8 @@
 //
 // Invariants:
 //
-//   - The model checks the outcome of each request, and assumes no more than docs/reference/errors.md promises the caller. Code
-//     that only generates load can therefore ignore the error that perform returns.
+//   - The model checks the outcome of each request that perform sends, and assumes no more than docs/reference/errors.md promises
+//     the caller. Code that only generates load can therefore ignore the error that perform returns.
 //   - No two writes have the same value, unless the value is empty, so a value identifies its write.
 package workload
 
@@ -39,7 +39,7 @@ const (
 	// Requests cost CPU time, and rarely find a bug while nothing happens. So callers send bursts when a fault begins or ends.
 	burstTime  = 35 * time.Millisecond
 	burstThink = 30 * time.Millisecond
-	// creationTime is the minimum time that new servers wait before they form a cluster.
+	// creationTime is how long the clients wait for the cluster to be created, unless the plan has Timing.FaultsDuringCreation.
 	creationTime = 3 * time.Second
 )
 
@@ -54,7 +54,7 @@ type Workload struct {
 	paused       bool // While paused is set, callers start no new requests.
 	busy         int  // busy counts the calls and tasks that are in progress.
 	values       int
-	lastCluster  uint64 // lastCluster is the latest cluster ID that the clients were told.
+	lastCluster  uint64 // lastCluster is the latest nonzero value of World.Cluster that clusterFor has seen.
 
 	burstUntil  time.Time
 	burst       chan struct{}         // burst is closed when the next burst begins.
@@ -88,7 +88,7 @@ func Start(w *world.World) *Workload {
 	for n := range load.Contenders {
 		l.tasks.Go(func() { host(n).contend(ctx) })
 	}
-	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // A diagnosis would report the tenants' refused requests as incidents.
+	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // With --diagnose, the tenants' refused requests would look like a fault.
 		l.startTenants(ctx)
 	}
 	if load.CrowdSize > 0 {
@@ -152,7 +152,8 @@ func (wl *Workload) CancelCalls() {
 	}
 }
 
-// think waits for a caller's think time, or until a burst begins. It returns false if the context ends first.
+// think waits for a random time of up to about Load.ThinkTime, or until a burst begins, and keeps waiting while
+// the callers are paused. It returns false if the context ends first.
 func (wl *Workload) think(ctx context.Context) bool {
 	if time.Now().After(wl.burstUntil) {
 		select {
@@ -234,7 +235,8 @@ func (wl *Workload) Fill(total int, limit time.Duration) {
 	_ = wl.perform(context.Background(), "filler", via, newWrite(model.Delete).with(key, nil, 0), time.Second)
 }
 
-// Write makes one attempt to write a value of about valueBytes. A refusal because of a full quota counts as success.
+// Write sends one write of about valueBytes through a route, which may retry the write. A refusal because of a
+// full quota counts as success.
 func (wl *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
 	err := wl.perform(ctx, "steady", wl.hosts[0].newRoute(via), wl.newPut(prefixes[1]+"steady", valueBytes), timeout)
 	if reasonOf(err) == protocol.QuotaExceeded {
@@ -251,13 +253,13 @@ func (wl *Workload) WriteWithNewClient() error {
 	}
 	h := seeded.OneOf(wl.hosts...)
 	c := h.newClient(servers, wl.world.Cluster)
-	defer c.Close() //nolint:errcheck // as in host.close
+	defer c.Close() //nolint:errcheck // Package world checks that no connection stays open.
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
 	deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	return wl.perform(context.Background(), "a new client", via, deletion, 2*probeTimeout)
 }
 
-// probeTimeout is the timeout for one attempt of a request that must eventually succeed.
+// probeTimeout is a generous timeout for a request that is expected to succeed.
 const probeTimeout = 10 * time.Second
 
 // AwaitService waits until the Go client of each host has completed a write, and every watcher has caught up.
