@@ -15,14 +15,16 @@ import (
 )
 
 type (
-	// Options configure a run. The fields are documented in sim/internal/options/options.go.
+	// Options configure a run. The fields are documented in sim/internal/options/options.go, some of them under newer
+	// names, which sim/internal/options/deprecated.go gives.
 	Options = options.Released
 	// A StoreKind selects the storage implementation in which the nodes keep their logs.
 	StoreKind = options.StoreKind
 )
 
-// These are the kinds of stores. BlockStore is synchronous and QueueStore is asynchronous. LogStore is the servers'
-// write-ahead log on a simulated disk, and FlashStore is the boards' log on simulated flash memory.
+// These are the kinds of stores. BlockStore and QueueStore keep the log in memory; BlockStore is synchronous and
+// QueueStore is asynchronous. LogStore is the servers' write-ahead log on a simulated disk, and FlashStore is the log
+// for microcontrollers on simulated flash memory.
 const (
 	BlockStore = options.BlockStore
 	QueueStore = options.QueueStore
@@ -41,7 +43,8 @@ type (
 	Result = simulation.Result
 	// A Summary is the outcome of a range of seeds.
 	Summary = simulation.Summary
-	// A StateCoverage is the set of abstract states that runs have gone through.
+	// A StateCoverage is the set of abstract cluster states that runs have reached. An abstract state describes the
+	// servers' roles and the relative order of their terms and logs.
 	StateCoverage = simulation.StateCoverage
 	// A Failure describes the invariant that a run has violated.
 	Failure = rules.Failure
@@ -50,9 +53,10 @@ type (
 	Class = rules.Class
 	// Coverage counts what happened in a run, in the order of [CoverageNames].
 	Coverage = coverage.Counts
-	// Milestones count the events that stress a cluster most.
+	// Milestones count the elections, restarts after a crash, log truncations, snapshot installations and configuration
+	// changes, which show how much the cluster was stressed.
 	Milestones = coverage.Milestones
-	// A RareEventCount counts the occurrences of a rare event in a sweep.
+	// A RareEventCount says how often a rare situation, such as a split vote, has occurred in a sweep.
 	RareEventCount = coverage.RareCount
 )
 
@@ -73,7 +77,7 @@ var (
 // Run runs one seed with the given options, usually those of [OptionsFromSeed].
 func Run(seed uint64, o Options) Result { return simulation.Run(seed, *options.Internal(&o)) }
 
-// Trace is like [Run], and passes every event to emit. An event is valid only during that call.
+// Trace is like [Run], and passes every trace event to emit. An event is valid only during that call.
 func Trace(seed uint64, o Options, emit func(*trace.Event)) Result {
 	return simulation.Trace(seed, *options.Internal(&o), emit)
 }
@@ -95,7 +99,7 @@ func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) Opt
 type (
 	// A Workload is a custom state machine together with its simulated clients: see [RunWorkload].
 	Workload = workload.Custom
-	// A WorkloadRun is the run that a Workload takes part in.
+	// A WorkloadRun gives a [Workload] access to the run in which it takes part.
 	WorkloadRun = workload.Run
 )
 
@@ -113,13 +117,13 @@ type (
 	InFlightMessage = simulation.InFlightMessage
 	// ReplayOptions set where a replay stops and what it reports.
 	ReplayOptions = simulation.ReplayOptions
-	// Replayed is the result of running a tape again with [Replay].
+	// Replayed is the result of running a recording again with [Replay].
 	Replayed = simulation.Replayed
 	// A ReplayedServer is a server as it was when a replay ended.
 	ReplayedServer = simulation.ReplayedServer
 )
 
-// Play begins an interactive run, and passes every event to emit. An event is valid only during that call.
+// Play begins an interactive run, and passes every trace event to emit. An event is valid only during that call.
 func Play(seed uint64, o Options, emit func(*trace.Event)) *InteractiveRun {
 	return simulation.Play(seed, *options.Internal(&o), emit)
 }
@@ -143,9 +147,9 @@ type (
 	Counterfactual = shrinking.Counterfactual
 )
 
-// Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
-// has passed or the context ends. It returns an error if the seed does not fail again in exactly
-// the same way.
+// Shrink reruns a failed seed and removes the actions that the failure does not need, until limit has passed or the
+// context ends. It returns an error if the run was interactive, or if the seed does not fail again in exactly the same
+// way.
 func Shrink(ctx context.Context, failed *Result, limit time.Duration) (*ShrunkFailure, error) {
 	return shrinking.Shrink(ctx, failed, limit)
 }

@@ -23,7 +23,8 @@ type observer interface {
 	Settled(*Server)
 	// Sent is called for each message that a server sends.
 	Sent(*Server, *raft.Message)
-	// Applied is called when a state machine has advanced, and reports whether it is the first to reach its index.
+	// Applied is called when a server's state machine has applied an entry or loaded a snapshot. It reports whether
+	// this server is the first server to reach that log index.
 	Applied(*Server) bool
 	// SnapshotSaved is called with the digest of each snapshot that a server takes.
 	SnapshotSaved(*Server, uint64)
@@ -31,11 +32,11 @@ type observer interface {
 
 // A workload simulates the clients and the operator of a cluster. Package workload implements it.
 type workload interface {
-	// Answer responds to the requests that wait at a server, if their outcome is known.
+	// Answer responds to those client requests at a server whose outcome has become known.
 	Answer(*Server)
 	// DropRequests discards the requests that wait at a server, because the server has gone down.
 	DropRequests(*Server)
-	// Executed is called when an entry is applied for the first time.
+	// Executed is called when the first server applies an entry, in runs with Options.CheckHistories.
 	Executed(*Server, *raft.Entry)
 	// Elected is called for each new leader.
 	Elected(*Server)
@@ -43,6 +44,6 @@ type workload interface {
 	ReadAtNewLeader(*Server)
 	// Transferring is called when a leader sends TimeoutNow.
 	Transferring(*Server)
-	// TransferToAny asks a leader to transfer its leadership to another server.
+	// TransferToAny asks a leader to transfer its leadership to a random member, or sometimes to abort a transfer.
 	TransferToAny(*Server)
 }

@@ -20,8 +20,8 @@ import (
 )
 
 // previousReleaseSettings returns the settings with which a server imitates the previous release in an upgrade
-// scenario. Such a server uses the same message format, but sends smaller messages and chunks, and has no lease reads
-// and no stall timeout.
+// scenario. Such a server uses the same message format, but has smaller size limits, and leaves LeaseReads,
+// StallTimeout and ChunksInFlight unset.
 func previousReleaseSettings(now raft.Settings) raft.Settings {
 	now.MaxMessageBytes /= 4
 	now.MaxInflightBytes /= 4
@@ -32,7 +32,8 @@ func previousReleaseSettings(now raft.Settings) raft.Settings {
 	return now
 }
 
-// crashSteppingServer crashes the server that is recorded in Acting, which is taken to have caused a panic.
+// crashSteppingServer crashes the server that was active last (Acting), because that server probably caused the panic
+// that is being handled.
 func (c *Cluster) crashSteppingServer() {
 	if p := c.Acting; p != nil && p.Up {
 		c.Servers[p.Slot].Crash()
@@ -47,9 +48,9 @@ type Cluster struct {
 	Count        int
 	Leader       *Server // the elected leader with the highest term, which may have crashed since; or nil
 	Wiped        []wipedMember
-	Incarnations uint8 // the number of incarnations so far: one for each server, plus one for each wiped disk
+	Incarnations uint8 // the number of member identities so far: one for each server, plus one for each wiped disk
 
-	Surviving  SurvivingQuorum // the servers that were healed, if the others stay broken permanently
+	Surviving  SurvivingQuorum // the servers whose faults have ended while the others stay broken; 0 stands for all
 	Unreplaced bool            // a member has lost its disk and has not been replaced yet
 	AnyDead    bool            // at least one server has failed permanently
 
@@ -58,7 +59,7 @@ type Cluster struct {
 	// Custom, if not nil, creates a server's state machine for a scenario or a custom workload.
 	Custom func(server int) statemachine.Machine
 
-	Sends          uint64 // the number of messages sent
+	Sends          uint64 // the number of messages sent, including lost messages
 	Messages       uint64 // the number of messages delivered
 	Steps          uint64 // the number of node steps during the current event
 	Traced         tracedState
@@ -78,7 +79,7 @@ type wipedMember struct {
 	log         referencelog.Log
 }
 
-// Reset prepares the servers for a run with its options.
+// Reset prepares the servers and the network for a new run. c.Options must already hold the options of that run.
 func (c *Cluster) Reset(o observer, clients workload) {
 	c.observer = o
 	c.Workload = clients
@@ -159,7 +160,7 @@ const ClusterNumber = 0xd41f7
 // indicate a busy loop.
 const stepsMax = 10_000
 
-// Postpone moves an event of a paused server to the end of the pause.
+// Postpone moves an event of a paused server to the end of the pause. It drops a Wake event that is no longer current.
 func (c *Cluster) Postpone(s *Server, e *events.Event) {
 	if e.Kind == events.Wake {
 		if e.At != s.WakeAt {
@@ -171,9 +172,9 @@ func (c *Cluster) Postpone(s *Server, e *events.Event) {
 	c.Queue.Push(*e)
 }
 
-// RecoverPanic handles a panic during an event, and must be deferred. A panic from [runstate.Process.CrashPoint] is an
-// injected crash, so the server crashes. Any other panic is a failed assertion in the core or a store, and fails the
-// run.
+// RecoverPanic handles a panic during an event, and must be deferred. A panic with a [runstate.Process] is an injected
+// crash, so that server crashes. Any other panic is treated as a failed assertion. A failed assertion fails the run, or
+// with Options.BlackBoxOnly crashes the server that was active last.
 func (c *Cluster) RecoverPanic() {
 	switch cause := recover().(type) {
 	case nil:
@@ -197,8 +198,8 @@ func (c *Cluster) Find(id raft.ID) *Server {
 	return c.Servers[id-1]
 }
 
-// DurableLog returns what a member has, or had, on its disk, and its incarnation number. The log
-// is nil for an unknown member.
+// DurableLog returns the model of a member's durable log, and the member's Server.Incarnation. If the member's disk was
+// wiped, it returns the log from before the wipe. The log is nil for an unknown member.
 func (c *Cluster) DurableLog(m raft.Member) (*referencelog.Log, uint8) {
 	if s := c.Find(m.ID); s != nil && s.Member == m {
 		return &s.Disk.DurableLog, s.Incarnation

@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/network"
 )
 
-// deliverCorrupted delivers a message with undetected corruption to a copy of a node. The copy is
-// discarded: the only requirement is that no message makes a node panic.
+// deliverCorrupted corrupts a message, as if a checksum had missed the damage, and delivers it to a copy of a node. The
+// copy is then discarded, because the only requirement is that no message makes a node panic.
 func (c *Cluster) deliverCorrupted(s *Server, packet *network.Packet) {
 	c.Coverage[coverage.GarbledMessages]++
 	c.copied = *s.Driver.Node()
@@ -26,7 +26,7 @@ func (c *Cluster) deliverCorrupted(s *Server, packet *network.Packet) {
 	c.copied.Step(s.Clock.Now(), in, &c.effects)
 }
 
-// corruptField corrupts a randomly chosen field of a message.
+// corruptField corrupts a randomly chosen field, or pair of flags, of a message.
 func corruptField(source *decisions.Source, m *raft.Message) {
 	switch source.Draw(13) {
 	case 0:

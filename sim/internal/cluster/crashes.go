@@ -7,9 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// handleRefusedStore is called when a server's log can't be opened, and reports whether the server can start. Normally
-// the operator wipes the disk, and the server joins again as a new member. With Options.UnsurvivableDamage, the server
-// stays down.
+// handleRefusedStore is called when a server's write-ahead log can't be opened, and reports whether the server can
+// start. The run fails unless a fault has damaged the log beyond repair. After such a fault, the disk is wiped so that
+// the server can join again as a new member. With Options.UnsurvivableDamage, the server stays down instead.
 func (s *Server) handleRefusedStore() bool {
 	c := s.Cluster
 	c.Coverage[coverage.RefusedStores]++
@@ -26,8 +26,8 @@ func (s *Server) handleRefusedStore() bool {
 	return true
 }
 
-// PowerFailure crashes all servers at once. This exposes any write that was acknowledged before it was durable on a
-// quorum.
+// PowerFailure crashes all running servers at once. This can expose a write that was acknowledged before it was
+// durable.
 func (c *Cluster) PowerFailure() {
 	c.Coverage[coverage.PowerFailures]++
 	for _, s := range c.Servers[:c.Count] {
@@ -37,8 +37,8 @@ func (c *Cluster) PowerFailure() {
 	}
 }
 
-// Crash crashes the server and schedules its restart. Writes that were not durable may be lost, and waiting clients get
-// no response.
+// Crash crashes the server. Writes that were not durable may be lost, and waiting clients get no response. The server
+// restarts later, unless it is one of the servers that stay broken for the rest of the run.
 func (s *Server) Crash() {
 	c := s.Cluster
 	c.Coverage[coverage.Crashes]++
@@ -53,13 +53,13 @@ func (s *Server) Crash() {
 	}
 }
 
-// restart crashes the server and schedules its restart after the given number of nanoseconds.
+// restart is like Crash, but the caller chooses after how many nanoseconds the server restarts.
 func (s *Server) restart(after uint64) {
 	s.Cluster.observer.CountRareInCrash(s)
 	s.EndProcess()
 	s.Disk.Crash()
 	if !s.Cluster.Survives(s) {
-		return // A server outside the surviving quorum stays down.
+		return // The faults of this server never end, so it stays down.
 	}
 	s.Cluster.Queue.Push(events.Event{At: s.Cluster.Now + after, Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 )
 
-// The damage limits (see docs/internals/simulator.md) say which disk damage the cluster must
-// survive. Such damage is repaired by the store or from peers, or the store is refused at the
-// next restart and the server is admitted again with an empty disk. Beyond the limits, nodes must
-// still refuse to run rather than return wrong data.
+// The damage limits ("Survivable damage" in docs/internals/simulator.md) say which disk damage the cluster must
+// survive. Either the store repairs such damage, by itself or with data from peers, or the store can't be opened at the
+// next restart and the server joins again with an empty disk. Beyond the limits, the cluster may become unavailable,
+// but must still not return wrong data.
 //
 //  1. Redundant data may always be damaged: one copy of a batch's header, the identity file,
 //     unused bytes.
-//  2. An entry's data (its body) may be lost if the entry is committed and intact on two
-//     other servers, or if it is neither committed nor acknowledged. Fewer than half of
+//  2. An entry's data (its body) may be lost if the entry is committed and intact on enough
+//     other servers (CopiesRequired), or if it is neither committed nor acknowledged. Fewer than half of
 //     the voters may lack data.
 //  3. Damage to irreplaceable data (both copies of a header, a snapshot) costs a server
 //     its disk. It is allowed if the cluster can continue without that server.
@@ -32,8 +32,9 @@ func (c *Cluster) DiskLossPending() bool {
 	})
 }
 
-// CopiesRequired returns how many other servers must have an intact copy of an entry before a fault may damage it. If
-// one copy is enough, ToleratesDamage allows no further damage until the entry is repaired.
+// CopiesRequired returns how many other servers must have an intact copy of a committed entry before a fault may damage
+// the entry. With Options.LoseAllButOneCopy one copy is enough, because ToleratesDamage then allows no further damage
+// until the entry is repaired.
 func (c *Cluster) CopiesRequired() int {
 	if c.Options.LoseAllButOneCopy {
 		return 1
@@ -41,9 +42,9 @@ func (c *Cluster) CopiesRequired() int {
 	return 2
 }
 
-// ToleratesDamage reports whether a fault may damage entries on one more server. No configuration in use may be joint,
-// and fewer than half of the voters of each configuration may be damaged or dead. The other voters can then elect a
-// leader with a complete log.
+// ToleratesDamage reports whether a fault may damage entries on one more server. Among other conditions, no server may
+// use a joint configuration, and the damaged and the permanently failed servers must remain fewer than half of the
+// voters of each configuration. The other voters can then elect a leader with a complete log.
 func (c *Cluster) ToleratesDamage() bool {
 	if c.DiskLossPending() || c.Leader == nil || (c.Options.LoseAllButOneCopy && c.DamagedServers() > 0) {
 		return false
@@ -59,9 +60,9 @@ func (c *Cluster) ToleratesDamage() bool {
 	return true
 }
 
-// ToleratesDiskLoss reports whether the cluster can lose any one disk (limit 3): fewer than half
-// of the voters would lack data, the leader has a settled configuration of at least three voters,
-// and no running server has a higher term.
+// ToleratesDiskLoss reports whether the cluster can lose any one disk (damage limit 3). This requires ToleratesDamage,
+// and a leader that has committed an entry of its own term and a configuration of at least three voters. In addition,
+// no running server may have a higher term than the leader.
 func (c *Cluster) ToleratesDiskLoss() bool {
 	leader := c.Leader
 	if !c.ToleratesDamage() || !leader.Up || c.Incarnations > 60 {

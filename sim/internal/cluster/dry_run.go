@@ -3,7 +3,8 @@ package cluster
 import "github.com/driftless-raft/driftless/raft"
 
 // DryRun delivers a message to a copy of a server's node, to find out how the node would react. It returns the copy and
-// its effects, which are valid until the next call. It draws no decision, so it does not change the run.
+// the effects of the step, whose memory is reused for the next copy. It makes no random choice, so it does not change
+// the run.
 func (c *Cluster) DryRun(s *Server, m *raft.Message) (*raft.Node, *raft.Effects) {
 	c.copied = *s.Driver.Node()
 	c.input = raft.Input{Kind: raft.Receive, Message: *m, Room: s.Disk.Room()}

@@ -5,9 +5,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// SendHints tells the other servers that s seems to be gone, as a closed connection would. Each server gets the hint
-// with the given probability, in parts per million. Each hint has its own delay, so it may overtake the last messages
-// of s, or arrive after s has restarted.
+// SendHints tells other servers that s seems to be gone, as a closed connection would. Each running server gets this
+// hint with the given probability, in parts per million. Each hint has its own delay, so a hint may overtake the last
+// messages of s, or arrive after s has restarted.
 func (s *Server) SendHints(chance uint32, earliest uint64) {
 	c := s.Cluster
 	for _, to := range c.Servers[:c.Count] {
@@ -18,8 +18,8 @@ func (s *Server) SendHints(chance uint32, earliest uint64) {
 	}
 }
 
-// ReceiveHint tells the core that a peer seems to be gone. A hint about a running peer is a fault, so it is dropped
-// once the cluster is healed.
+// ReceiveHint tells the core that a peer seems to be gone. If the peer is in fact running, the hint is false. False
+// hints count as faults, so they are dropped after the faults have ended.
 func (s *Server) ReceiveHint(peer *Server) {
 	c := s.Cluster
 	if c.Healed && peer.Up {

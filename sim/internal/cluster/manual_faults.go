@@ -30,7 +30,7 @@ func (s *Server) HoldDisk() {
 	s.Disk.HungUntil = events.Never
 	s.Cluster.Queue.Postpone(func(e *events.Event) bool {
 		return e.Server == s.Slot && e.Kind == events.DiskComplete
-		// The completions wait at Never+1, so that Resume, which releases the events at Never, leaves them alone.
+		// The disk's events are parked at Never+1, because Resume would release them if they were parked at Never.
 	}, events.Never+1)
 }
 
@@ -58,5 +58,6 @@ func (c *Cluster) DropMessages(which func(*events.Event, *raft.Message) bool) {
 	c.Queue.Restore()
 }
 
-// IncarnationsMax limits the number of incarnations in a run, because a set of incarnations is stored in 64 bits.
+// IncarnationsMax limits the number of member identities in a run (see Cluster.Incarnations), because a set of these
+// identities is stored in 64 bits.
 const IncarnationsMax = 63

@@ -29,7 +29,8 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	n := &c.Network
 	link := &n.Links[s.Slot][to.Slot]
 	held := n.Filter.Matches(m.Kind, s.Slot, to.Slot, c.Now)
-	// When a list of actions is replayed, the list decides which messages are lost.
+	// When a list of recorded actions is replayed, that list decides which messages arrive, so even a dropped message
+	// is kept.
 	replaying := c.Queue.Divert != nil
 	lost := c.isDropped(link, held, replaying)
 	if c.Emit != nil {
@@ -59,7 +60,8 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	c.transmit(link, to, c.pack(m, payload), earliest)
 }
 
-// isDropped decides whether the network drops a message: by a partition, a filter, or random loss.
+// isDropped decides whether the network drops a message, because the link is down, because the message matches the
+// network's message filter, or at random.
 func (c *Cluster) isDropped(link *network.Link, filtered, replaying bool) bool {
 	n := &c.Network
 	if link.Cut || link.Flapping.Down(c.Now) {
@@ -126,8 +128,8 @@ func (c *Cluster) arrivalTime(link *network.Link, to *Server, earliest uint64) u
 	return at
 }
 
-// slowArrivalTime is like arrivalTime for the degradation phase. A link then has limited bandwidth, so each message
-// waits for the previous message.
+// slowArrivalTime returns a message's arrival time in the degradation phase, in which some servers are permanently
+// slow. A link then has limited bandwidth, so each message waits for the previous message on the link.
 func (c *Cluster) slowArrivalTime(link *network.Link, to *Server, m *raft.Message) uint64 {
 	const headBytes = 64
 	a := c.Find(m.From.ID).Slowness
@@ -137,8 +139,9 @@ func (c *Cluster) slowArrivalTime(link *network.Link, to *Server, m *raft.Messag
 	return link.Latest
 }
 
-// Deliver gives a packet to its receiver. The packet is lost if the link's buffer overflowed, if the receiver is down,
-// or if the packet was corrupted on the way.
+// Deliver handles the arrival of a packet at server s. The packet is lost if the link's buffer overflowed, if s is
+// down, if the check for old disk copies rejects the sender, or if the packet was corrupted on the way. Some packets
+// are postponed instead: see awaitsGeneration and restartBefore.
 func (c *Cluster) Deliver(s *Server, e *events.Event) {
 	handle := uint32(e.Value)
 	packet := c.Network.Packets.All[handle]

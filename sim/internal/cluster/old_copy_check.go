@@ -8,22 +8,23 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/network"
 )
 
-// An oldCopyCheck detects that a server was started on an old copy of its disk, such as a restored backup. It runs the
-// same [oldcopy.Guard] as package server, and is used only in runs with Options.OldDisks.
+// An oldCopyCheck detects that a server was started on an old copy of its disk, such as a restored backup. A starting
+// server asks its peers which version (generation) of its store they remember, and an [oldcopy.Guard] compares their
+// responses with the store. Package server uses the same guard. The check runs only with Options.OldDisks.
 //
-// The simulated network has no connections. A query and its response therefore replace the handshake, and each packet
-// carries its sender's latest report.
+// Real servers exchange this information when they connect, but the simulated network has no connections. A query and
+// its response therefore replace the handshake, and each packet carries its sender's latest [oldcopy.Report].
 type oldCopyCheck struct {
 	guard   oldcopy.Guard
 	started bool          // the guard was started for the current process
 	stored  oldcopy.State // the guard's state on disk; it is replaced as a whole, never modified
-	savedBy uint64        // the time at which the guard's current state becomes durable
+	savedBy uint64        // the time at which the guard's latest records of its peers become durable
 	report  oldcopy.Report
 	members raft.MemberSet       // the servers in this server's configuration, with one bit for each Server.Slot
 	answers []oldcopy.PeerRecord // the peers' responses to this server, which events refer to by position
 
-	askingBoot uint32         // the value of Server.Boot while the process waits for the guard to admit it
-	witnesses  raft.MemberSet // the peers that know that the disk is old and were reachable during the whole check
+	askingBoot uint32         // the value of Server.Boot while the starting server waits for its peers' responses
+	witnesses  raft.MemberSet // the peers that remember a newer store and were reachable during the whole check
 
 	DiskCopy *DiskCopy // an earlier copy of the disk, which a fault may restore; or nil
 	restored *DiskCopy // the copy that a fault has restored, until the check has ended; or nil
@@ -41,12 +42,13 @@ const (
 )
 
 const (
-	// bootsKept is the number of boots that the guard remembers.
+	// bootsKept is the number of the server's past starts that the guard remembers.
 	bootsKept = 16
-	// questionsMax is how often a starting server queries its peers per election timeout. It is high enough that a
-	// query and its response get through even when many messages are lost.
+	// questionsMax is the number of times per election timeout that a starting server queries its peers. The number is
+	// high so that a query and its response are likely to get through even when many messages are lost.
 	questionsMax = 40
-	// generationEvery is the interval between the guard's generations, in election timeouts.
+	// generationEvery is the interval, in election timeouts, at which the guard increases the version number
+	// (generation) of a store that is being written.
 	generationEvery = 4
 )
 
@@ -56,7 +58,8 @@ func (c *Cluster) detectsOldDisks() bool { return c.Options.OldDisks > 0 }
 // reset puts the check into the state of an empty disk.
 func (c *oldCopyCheck) reset() { *c = oldCopyCheck{answers: c.answers} }
 
-// startGuard starts the guard from its state on disk. The guard waits for responses from the awaited servers.
+// startGuard creates the server's guard from the state that was saved on disk. The guard then waits for responses from
+// the servers in awaited.
 func (s *Server) startGuard(awaited raft.MemberSet) {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -98,7 +101,8 @@ func (s *Server) guardedLog() oldcopy.Log {
 	return oldcopy.Log{LogEnd: oldcopy.LogEnd{Term: log.Hard.Term, Last: log.Last}, Durable: log.Last}
 }
 
-// updateGuard passes the node's current state to the guard, and carries out the guard's effects.
+// updateGuard passes the node's current state to the guard. If the guard asks for it, updateGuard also renews the
+// report for the peers, and saves the store's next generation.
 func (s *Server) updateGuard() {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -138,8 +142,8 @@ func (s *Server) StartWithOldCopyCheck() {
 	s.oldCopyCheckEvent(s.fileSyncTime(), askPeers)
 }
 
-// Halt ends the server's process, even if the process is still in the old-copy check, and schedules a restart. It does
-// nothing if the server is down.
+// Halt ends the server's process and schedules a restart, even if the process is still checking whether its disk is an
+// old copy. It does nothing if the server has no process.
 func (s *Server) Halt() {
 	c := s.Cluster
 	switch {
@@ -153,8 +157,8 @@ func (s *Server) Halt() {
 	c.Queue.Push(events.Event{At: c.Now + c.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
-// inOldCopyCheck reports whether the server's process is waiting for the guard to admit it, and has not started its
-// node.
+// inOldCopyCheck reports whether the server's process has started, but is still checking whether its disk is an old
+// copy, and therefore has not started its node.
 func (s *Server) inOldCopyCheck() bool {
 	return !s.Up && s.Boot == s.OldCopyCheck.askingBoot && s.Boot != 0
 }
@@ -189,7 +193,8 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 	case peerRecordsSaved:
 		check.stored = check.guard.State()
 	case askAgain:
-		// A real server repeats the query on every new connection, so a running server here queries a random peer.
+		// A real server repeats the query on every new connection. To imitate that, a running server periodically
+		// queries a random peer.
 		if peer := c.AnyServer(); peer != s {
 			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
@@ -198,7 +203,8 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 	}
 }
 
-// ask queries the peers that have not responded, and schedules itself again until the guard admits the server.
+// ask queries the peers that have not responded yet, and schedules the next round of queries. Once all peers have
+// responded or the guard's timeout has passed, ask finishes the check instead.
 func (s *Server) ask() {
 	c := s.Cluster
 	check := &s.OldCopyCheck
@@ -249,8 +255,8 @@ func (s *Server) canExchangeWith(peer *Server) bool {
 	return true
 }
 
-// handleAnswer gives the guard a peer's record of this server's store. If the guard finds that the store is old, the
-// disk is replaced. If that finding is false, the run fails.
+// handleAnswer tells the guard what a peer remembers about this server's store. If the guard concludes that the store
+// is an old copy, the disk is wiped. The run fails if the guard reaches that conclusion although no copy was restored.
 func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 	check := &s.OldCopyCheck
 	answer := oldcopy.Answer{From: peer.ID, Remembered: *remembered}
@@ -271,11 +277,11 @@ func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 	}
 }
 
-// finishOldCopyCheck starts a server that the guard has admitted.
+// finishOldCopyCheck starts a server whose guard has found no sign of an old copy.
 //
-// If the server's disk is an old copy, the guard has missed it. When a witness was reachable during the whole check,
-// the miss is a bug, so the server starts on the old copy and the invariants report the consequences. Without a
-// witness, no protocol could have detected the old copy, so the operator replaces the disk instead.
+// If the disk is in fact an old copy, the guard has missed it. The miss is a bug if a peer that remembers a newer store
+// was reachable during the whole check. The server then starts on the old copy, so that the invariants can report the
+// consequences. Without such a peer, the guard could not be expected to detect the copy, so the disk is wiped.
 func (s *Server) finishOldCopyCheck() {
 	check := &s.OldCopyCheck
 	if check.restored != nil {
@@ -289,8 +295,8 @@ func (s *Server) finishOldCopyCheck() {
 	s.Start()
 }
 
-// acceptsReport passes the sender's report in a packet to the guard, and reports whether the guard accepts messages
-// from that sender.
+// acceptsReport passes the [oldcopy.Report] in a packet to the receiver's guard, and reports whether the packet may be
+// delivered. The guard rejects the packet if it has already heard from a later start of the sender.
 func (s *Server) acceptsReport(packet *network.Packet) bool {
 	check := &s.OldCopyCheck
 	effects, accepted := check.guard.PeerReported(packet.Message.From, packet.Report)
@@ -301,8 +307,8 @@ func (s *Server) acceptsReport(packet *network.Packet) bool {
 	return accepted
 }
 
-// awaitsGeneration postpones a message until the receiver has durably recorded the sender's current boot. It reports
-// whether the message was postponed.
+// awaitsGeneration postpones a message until the receiver has durably recorded that the sender has started again, which
+// the sender's boot ID shows. It reports whether the message was postponed.
 func (s *Server) awaitsGeneration(packet *network.Packet, e *events.Event) bool {
 	c := s.Cluster
 	check := &s.OldCopyCheck

@@ -12,7 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// A DiskCopy is a copy of a server's whole disk at one moment, together with the reference logs of that moment.
+// A DiskCopy is a copy of a server's whole disk at one moment. It includes the simulator's models of the disk's log
+// (package referencelog), because they must be restored together with the disk.
 type DiskCopy struct {
 	member  raft.Member
 	history oldcopy.State
@@ -49,8 +50,8 @@ func (s *Server) CopyDisk() *DiskCopy {
 	return saved
 }
 
-// EmptyDiskCopy returns an empty disk on which the server would join again with its previous incarnation. At its start,
-// the server queries the members of its current configuration.
+// EmptyDiskCopy returns a copy that stands for an empty disk. A server that is restarted from this copy wrongly keeps
+// its member identity, and queries the members of its current configuration in the check for old copies.
 func (s *Server) EmptyDiskCopy() *DiskCopy {
 	return &DiskCopy{member: s.Member, Members: s.Cluster.slotsOf(&s.LastState.Configuration)}
 }
@@ -63,7 +64,7 @@ func (c *Cluster) slotsOf(config *raft.Configuration) (set raft.MemberSet) {
 	return set
 }
 
-// outdatedBy reports whether a peer remembers a later generation of the store than the copy has.
+// outdatedBy reports whether a peer remembers a later version (generation) of the store than the version in this copy.
 func (d *DiskCopy) outdatedBy(peer *Server) bool {
 	return peer.OldCopyCheck.guard.RecordOf(d.member).Generation.Count > d.history.History.Count
 }
@@ -81,9 +82,9 @@ func (s *Server) maybeCopyDisk() {
 	}
 }
 
-// RestartFromDiskCopy stops a server and restarts it with an earlier copy of its disk. At first, only the guard sees
-// the copy. The rest of the disk is replaced when the old-copy check ends, and until then the damage limits treat the
-// disk as lost.
+// RestartFromDiskCopy stops a server, which will restart with an earlier copy of its disk. At first, only the state of
+// the old-copy check is taken from the copy. When that check ends, the disk is either wiped or replaced with the copy.
+// Until then, DiskLossPending treats the disk as lost.
 func (s *Server) RestartFromDiskCopy(saved *DiskCopy) {
 	check := &s.OldCopyCheck
 	s.Halt()

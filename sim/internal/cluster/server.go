@@ -21,7 +21,7 @@ type Server struct {
 	runstate.Process
 	Cluster     *Cluster
 	Member      raft.Member // the server's identity in Raft, which changes when its disk is wiped
-	Incarnation uint8       // numbers the Member within the run, so that a set of members fits into 64 bits
+	Incarnation uint8       // a small number that identifies Member within the run, for use in bit sets
 
 	Driver  raft.Driver
 	Clock   clock.Clock
@@ -54,7 +54,7 @@ type LastState struct {
 	Role          raft.Role
 	Commit        raft.Index
 	Last          raft.Index
-	Checked       raft.Index // the last commit index that the checker compared with the committed log
+	Checked       raft.Index // the last commit index that the invariants have checked
 	Configuration raft.Configuration
 	Configured    raft.Index // the index of the entry that holds Configuration
 }
@@ -158,8 +158,9 @@ func (s *Server) bootstrap(c *raft.Configuration) {
 	s.Disk.Drain()
 }
 
-// AfterDriverCall must follow every call of the driver. It checks the node's new state, applies committed entries,
-// responds to clients, takes a snapshot if the driver wants one, and schedules the node's next deadline.
+// AfterDriverCall does the work that follows when the driver has been given an input. It checks the node's new state,
+// applies committed entries, responds to clients, takes a snapshot if the driver wants one, and schedules the node's
+// next deadline.
 func (s *Server) AfterDriverCall() {
 	c := s.Cluster
 	s.Disk.Flush()
@@ -231,7 +232,7 @@ func (s *Server) Wake(at uint64) {
 	s.Schedule()
 }
 
-// Completed handles the completion of a write, or of a disk operation of the write-ahead log.
+// Completed handles the completion of the asynchronous write or file operation with the given number.
 func (s *Server) Completed(number uint64) {
 	if s.Disk.Complete(number) {
 		s.Driver.Wake()
@@ -329,14 +330,16 @@ func (s *Server) Save(b []byte) []byte {
 	return s.Machine.Save(b, int(s.Cluster.Options.SnapshotBytes))
 }
 
-// TakeSnapshot saves the state machine and compacts all or nearly all of the applied log.
+// TakeSnapshot takes a snapshot of the state machine, and then compacts the log up to a random index at or shortly
+// before the snapshot. It takes no snapshot if the stored snapshot is up to date, or if a snapshot is still being
+// written.
 func (s *Server) TakeSnapshot() {
 	c := s.Cluster
 	s.snapshotAt = c.Now + c.Options.ElectionTimeout/10
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if s.Machine.Index <= stored.Snapshot.Index {
-		return // A snapshot at this index exists, and taking another could discard a snapshot that is being received.
+		return // The stored snapshot is up to date, and a new snapshot could discard a snapshot that is being received.
 	}
 	if s.Disk.Wal != nil && s.Disk.Wal.Taking {
 		s.awaitSnapshot()
@@ -406,9 +409,9 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	}
 }
 
-// awaitSnapshot makes a leader transfer its leadership if its snapshot is not durable within the election timeout or
-// the stall timeout, whichever is longer. The core can't detect this hung disk itself, because none of the core's own
-// writes is pending.
+// awaitSnapshot asks a leader to transfer its leadership if the snapshot that it is writing has not become durable
+// within the election timeout or the stall timeout, whichever is longer. The core can't detect this hung disk, because
+// the core monitors only its own writes, and the snapshot is not one of them.
 func (s *Server) awaitSnapshot() {
 	o := &s.Cluster.Options
 	if s.LastState.Role == raft.Leader && s.Cluster.Now >= s.Disk.Wal.Since+max(o.ElectionTimeout, o.StallTimeout) {

@@ -21,8 +21,8 @@ func (c *Cluster) Quorum(config *raft.Configuration, holds func(*referencelog.Lo
 	return membership.IsQuorum(set, config)
 }
 
-// VotersOf returns the slots of the voters, including outgoing voters, whose servers satisfy holds. A voter whose disk
-// was wiped is left out.
+// VotersOf returns the set of a configuration's voters, including outgoing voters, whose servers satisfy holds. A voter
+// whose disk was wiped is left out.
 func (c *Cluster) VotersOf(config *raft.Configuration, holds func(*Server) bool) raft.MemberSet {
 	var set raft.MemberSet
 	for rest := config.Voters | config.Outgoing; rest != 0; rest &= rest - 1 {
@@ -53,8 +53,8 @@ func (s *Server) IsVoter() bool {
 	return s.LastState.Configuration.Find(s.Member)&s.LastState.Configuration.Voters != 0
 }
 
-// SpareFollower returns a random voter other than the leader. It returns nil if there is no leader, or if the leader
-// needs every voter for a quorum.
+// SpareFollower returns a random voter other than the leader, for a test that cuts this voter off or slows it down. It
+// returns nil if leader is nil, or if there are fewer than three voters, because a quorum then needs every voter.
 func (c *Cluster) SpareFollower(leader *Server) *Server {
 	if leader == nil {
 		return nil
@@ -90,7 +90,8 @@ func (c *Cluster) IsLinearizable(mode raft.ReadMode) bool {
 	return mode == raft.Linearizable || (mode == raft.Lease && c.Options.ClocksWithinBound())
 }
 
-// rareEventState records what a server has done since its start, for the detectors of rare events.
+// rareEventState records what a server has done since its start. Package invariants needs this history to recognize the
+// rare situations that it counts for coverage.
 type rareEventState struct {
 	LeaseTerm    raft.Term // the last term in which the server served a lease read
 	TransferTerm raft.Term // the last term in which the server sent TimeoutNow
@@ -106,5 +107,5 @@ type SentChunk struct {
 	Offset uint64
 }
 
-// LastTerm is the term of the last entry that the server has written.
+// LastTerm returns the term of the last entry in the server's log, whether or not that entry is durable.
 func (s *Server) LastTerm() raft.Term { return s.Disk.WrittenLog.At(s.Disk.WrittenLog.Last).Term }

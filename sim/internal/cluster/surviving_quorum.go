@@ -16,8 +16,8 @@ func (q SurvivingQuorum) Has(s *Server) bool { return q == 0 || q>>s.Slot&1 != 0
 // Survives reports whether a server is healed when the faults end, and must therefore recover.
 func (c *Cluster) Survives(s *Server) bool { return c.Surviving.Has(s) }
 
-// ClientsCanReach reports whether clients can send requests to a server. Outside the surviving quorum, they reach only
-// a server whose disk hangs, because such a server may remain leader until it has to write.
+// ClientsCanReach reports whether clients send requests to a server. Of the servers that stay broken when the faults
+// end, clients use only those whose disk hangs, because such a server may remain leader until it has to write.
 func (c *Cluster) ClientsCanReach(s *Server) bool {
 	return c.Survives(s) || s.Disk.HungUntil == events.Never
 }

@@ -16,8 +16,8 @@ func (c *Cluster) ClockError() int64 {
 	return int64(cmp.Or(c.Options.ClockSlewPPM, c.Options.ClockErrorPPM)) + int64(c.Options.ClockExcessPPM)
 }
 
-// DrawClockRate gives a server's clock a random rate within the error bound, most often an
-// extreme one.
+// DrawClockRate gives a server's clock a random rate within the bound on drift. In half of the calls, the clock becomes
+// as fast or as slow as the bound allows.
 func (s *Server) DrawClockRate() {
 	c := s.Cluster
 	bound := c.ClockError()
@@ -48,7 +48,8 @@ func (s *Server) chooseTimeout() {
 	}
 }
 
-// A timeoutChange is a server's state in the fault that shortens the election timeout (Options.ShorterTimeouts).
+// A timeoutChange tracks a server's switch to a shorter election timeout, which the fault Options.ShorterTimeouts
+// causes.
 type timeoutChange struct {
 	configured   bool   // the server uses the shorter timeout from its next start on
 	earlier      uint64 // the timeout before the change
@@ -56,7 +57,8 @@ type timeoutChange struct {
 	heardShorter bool   // since its start, the server has heard from a peer with a shorter timeout
 }
 
-// ShortenTimeouts configures all servers with Options.ElectionTimeout, and restarts them at once, except for the leader.
+// ShortenTimeouts makes each server use the shorter election timeout, Options.ElectionTimeout, from its next start on.
+// It restarts all running servers except the leader, which therefore keeps its longer timeout.
 func (c *Cluster) ShortenTimeouts(leader *Server) {
 	for _, s := range c.Servers[:c.Count] {
 		s.timeoutChange.configured = true
@@ -73,7 +75,8 @@ func (s *Server) adoptTimeout() {
 	change := &s.timeoutChange
 	change.heardShorter = false
 	if change.configured && s.Timeout > c.Options.ElectionTimeout {
-		// Waiting for twice the earlier timeout allows for slow clocks.
+		// A lease may still rely on the earlier timeout. Twice that timeout is allowed for it, because clocks may be
+		// slow.
 		change.earlier = s.Timeout
 		change.earlierUntil = c.Now + 2*s.Timeout
 		s.Timeout = c.Options.ElectionTimeout

@@ -20,7 +20,7 @@ type tracedState struct {
 	cut      [][2]uint32     // the cut links that the trace showed last
 }
 
-// FormatMessage formats a message for a failure report, leaving out the fields that are zero.
+// FormatMessage formats a message for a failure report, in the same way as traces show it.
 func FormatMessage(m *raft.Message) string {
 	shown := trace.MessageOf(m, 0)
 	return shown.String()
@@ -38,7 +38,8 @@ func (s *Server) StateOf() trace.State {
 	return state
 }
 
-// traceState emits an event, with the server's state if it changed.
+// traceState emits a trace event, and attaches the server's state if the server has just started or the state has
+// changed. It omits an Apply event that has changed nothing.
 func (c *Cluster) traceState(e *trace.Event, s *Server) {
 	state := s.StateOf()
 	if e.Kind == trace.Start || state != c.Traced.states[s.Slot] {
@@ -66,8 +67,9 @@ func (c *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
 	c.Emit(&e)
 }
 
-// TraceFault emits an event for each coverage counter that has changed since Traced.Coverage was saved. It skips
-// crashes and pauses, because they emit their own events.
+// TraceFault adds the faults that have just begun to the trace. It recognizes them by the coverage counters that have
+// changed since Traced.Coverage was saved, and skips crashes and pauses, which are traced elsewhere. If it finds no
+// such fault but the set of cut links has changed, it traces that links have healed.
 func (c *Cluster) TraceFault() {
 	emitted := false
 	for i, count := range c.Coverage {
@@ -112,7 +114,7 @@ func (c *Cluster) TraceNetwork(text string) {
 	c.Emit(&e)
 }
 
-// TracePause emits a server's pause.
+// TracePause emits a trace event that says that a server is paused, and until when.
 func (c *Cluster) TracePause(s *Server) {
 	e := c.Event(trace.Fault, &s.Process)
 	e.Text = "is paused"

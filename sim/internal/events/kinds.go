@@ -8,12 +8,12 @@ const (
 	Deliver             Kind = iota // a message arrives; Value identifies the packet
 	Wake                            // a node's deadline is reached
 	DiskComplete                    // a write or a disk operation completes; Value is its number
-	EndMarker                       // an idle write-ahead log may write its end marker
+	EndMarker                       // an idle write-ahead log may write the record that marks the end of the log
 	Apply                           // a server applies its committed entries
 	Restart                         // a stopped server starts
 	Client                          // the clients may send their next request
-	Request                         // a delayed request arrives; Value is its position in the workload's list
-	ReadAtDeposedLeader             // a leader that was replaced receives a read
+	Request                         // a delayed duplicate of a command arrives; Value is its position in Workload.Late
+	ReadAtDeposedLeader             // the servers that have not learned of the latest election receive reads
 	Operator                        // the operator may change the membership, transfer leadership or take a snapshot
 	AbortTransfer                   // a leadership transfer is aborted
 	Fault                           // a fault begins or ends

@@ -12,7 +12,7 @@ type Event struct {
 	At     uint64 // the virtual time, in nanoseconds
 	order  uint64 // the order of insertion, which breaks ties
 	Value  uint64
-	Boot   uint32 // the server's boot number, for events that are dropped when its process ends
+	Boot   uint32 // the server's Process.Boot, by which an event for a process that has ended is recognized
 	Kind   Kind
 	Server uint8
 }
@@ -84,8 +84,8 @@ func (q *Queue) pop() Event {
 	return first
 }
 
-// Take removes and returns the earliest event. If the first two events have the same time, a decision picks between
-// them, so that runs explore both orders.
+// Take removes and returns the earliest event. If the first two events have the same time, a random choice picks
+// between them, so that runs explore both orders.
 func (q *Queue) Take(source *decisions.Source) Event {
 	first := q.pop()
 	if len(q.Heap) > 0 && q.Heap[0].At == first.At && source.Draw(2) == 1 {
@@ -106,7 +106,8 @@ func (q *Queue) Restore() {
 	})
 }
 
-// Never is a time that no run reaches. Events for a paused server or a hung disk are parked at this time.
+// Never is a time that no run reaches. Events are parked at this time while their server is paused, or their disk
+// hangs, indefinitely.
 const Never = uint64(1) << 62
 
 // Postpone moves the events for which the function returns true to the given time, which may also be earlier.

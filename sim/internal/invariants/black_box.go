@@ -6,16 +6,17 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 )
 
-// With Options.BlackBoxOnly, a run is judged only by what its users could see: the responses to clients, the contents
-// of the state machines, and whether the cluster recovers. A node that violates an invariant keeps running, and a node
-// that fails an assertion crashes and is restarted. The checker still records elections and commits, because faults and
-// clients depend on them. These records may be wrong if the core has a bug.
+// With Options.BlackBoxOnly, a run can fail only by what its users could see: the responses to clients, the contents of
+// the state machines, and whether the cluster recovers. A node that violates an internal invariant keeps running, and a
+// node that fails an assertion crashes and is restarted. The checker still records elections and commits, because the
+// fault injection and the simulated clients use these records. The records may be wrong if the core has a bug.
 
 // trackStep records a step's elections and commits without checking them.
 func (c *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	n := s.Driver.Node()
 	if in.Kind == raft.Receive && out.Count > 0 {
-		// The call also records the highest acknowledged index, which limits the entries that faults may damage.
+		// CheckReplyIndex is called only because it records the highest index that the server has acknowledged. The
+		// fault injection needs that index to know which entries it may damage.
 		c.CheckReplyIndex(s, &in.Message, out)
 	}
 	if n.Role() != raft.Leader {
@@ -31,8 +32,8 @@ func (c *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects
 	}
 }
 
-// RecordAck records the state of a server's state machine after a command that was acknowledged to a client. Every
-// other state machine must have the same state at that index.
+// RecordAck records state, the hash of a server's state machine after the command at index, when that command is
+// acknowledged to a client. Every other state machine must have the same hash at that index.
 func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 	c.ackedResults = Grow(c.ackedResults, uint64(index))
 	first := state
@@ -50,7 +51,8 @@ func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 	}
 }
 
-// checkDurability checks that a server's state machine has the state that was acknowledged to a client at its index.
+// checkDurability checks that no acknowledged write is lost. If the last command that a server has applied was
+// acknowledged to a client, the server's state machine must have the hash that RecordAck recorded for that index.
 func (c *Checker) checkDurability(s *cluster.Server) {
 	index := uint64(s.Machine.Index)
 	if index < uint64(len(c.ackedResults)) && c.ackedResults[index] != 0 && c.ackedResults[index] != s.Machine.Result() {
@@ -60,7 +62,7 @@ func (c *Checker) checkDurability(s *cluster.Server) {
 	}
 }
 
-// CheckAgreement checks that servers with the same applied index have the same state.
+// CheckAgreement checks that running servers with the same applied index have the same state.
 func (c *Checker) CheckAgreement() {
 	for i, s := range c.Servers[:c.Count] {
 		for _, other := range c.Servers[:i] {

@@ -1,5 +1,5 @@
 // Package invariants checks that Raft's guarantees hold. A [Checker] examines every step, write and message, and a
-// [StoreScan] occasionally reads the complete contents of all stores. The checks do not change the course of a run.
+// [StoreScan] occasionally reads the contents of all stores.
 package invariants
 
 import (
@@ -10,10 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// MayDamage implements [storage.Host].
+// MayDamage implements [storage.Host]. It allows damage to an entry only if the cluster can survive the damage and no
+// other entry is damaged.
 func (c *Checker) MayDamage() bool { return c.ToleratesDamage() && c.DamagedServers() == 0 }
 
-// MayLoseDisk implements [storage.Host].
+// MayLoseDisk implements [storage.Host]. It reports whether the cluster can survive the loss of any one disk.
 func (c *Checker) MayLoseDisk() bool { return c.ToleratesDiskLoss() }
 
 // A Checker checks the invariants at every step, write and message. It keeps a history of the whole cluster, such as
@@ -23,7 +24,7 @@ type Checker struct {
 	Refinement    *Refinement // nil unless Options.Spec is set
 	specification Refinement  // the value that Refinement points to, reused between runs
 
-	// entries holds every entry that any server has written.
+	// entries holds the term and the hash of every entry that any server has written.
 	entries entryTable
 	// Committed holds the committed entries by index. Element 0 is a placeholder.
 	Committed []CommittedEntry
@@ -86,14 +87,14 @@ func (c *Checker) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) 
 	}
 }
 
-// Bootstrapped records the initial configuration.
+// Bootstrapped gives the initial configuration to the specification, if the run is checked against the specification.
 func (c *Checker) Bootstrapped(config *raft.Configuration) {
 	if c.Refinement != nil {
 		c.Refinement.bootstrapped(config)
 	}
 }
 
-// checkInvariants checks all invariants of a step.
+// checkInvariants runs the checks that follow each step of a node, and counts the step's rare events.
 func (c *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	c.setView(s, in, out)
 	c.checkStep()
@@ -145,8 +146,8 @@ func (c *Checker) Started(s *cluster.Server) {
 	}
 }
 
-// Crashed is called after a crash, when the server's process has ended and its disk has lost the writes that did not
-// become durable.
+// Crashed tells the specification about a crash, if the run is checked against the specification. It is called when the
+// server's process has ended and its disk has lost the writes that did not become durable.
 func (c *Checker) Crashed(d *storage.Disk) {
 	if c.Refinement != nil {
 		c.Refinement.crashed(c.Servers[d.Owner.Slot])

@@ -8,8 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// One in foreignEvery received messages is also given to a copy of the node with a different cluster ID. Trying every
-// message would be slow, because each attempt copies the node.
+// For one in foreignEvery received messages, the checker changes the message's cluster ID and verifies that a copy of
+// the node rejects the message. Trying every message would be slow, because each attempt copies the node.
 const foreignEvery = 64
 
 func init() {

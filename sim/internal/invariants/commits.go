@@ -82,8 +82,8 @@ func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 	}
 }
 
-// Settled checks that a node's commit index covers only committed entries. It is called after the effects of a step
-// have been carried out.
+// Settled checks that the entries up to a node's commit index are the entries that leaders have really committed. It is
+// called after the effects of a step have been carried out.
 func (c *Checker) Settled(s *cluster.Server) {
 	if c.Options.BlackBoxOnly {
 		return

@@ -61,9 +61,10 @@ func (c *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configurati
 	}
 }
 
-// neededForVote returns the last index that a learner must have before it is promoted. With a stall timeout, the leader
-// measures catching up in rounds, so the learner may lack the entries that were committed in the current round and the
-// previous round. A third stall timeout allows for slow clocks.
+// neededForVote returns the index that a learner's log must reach before the learner is promoted. Without a stall
+// timeout, that is the leader's commit index. With a stall timeout, the leader measures catching up in rounds, so the
+// learner may lack the entries that this leader committed in the current round and the previous round. The check allows
+// three stall timeouts for these two rounds, because clocks may be slow.
 func (c *Checker) neededForVote(leader *cluster.Server) raft.Index {
 	index := min(leader.LastState.Commit, c.CommitIndex())
 	for c.Committed[index].In >= leader.LastState.Term && c.Now-c.Committed[index].At < 3*c.Options.StallTimeout {

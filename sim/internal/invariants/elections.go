@@ -58,8 +58,8 @@ func (v *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 	return true
 }
 
-// Sent checks a message that a server is sending. Any term, vote or entry that the message reports must already be
-// durable (§3.8).
+// Sent checks a message that a server is sending. The sender's term, a vote that it casts, and the entries that it
+// acknowledges must already be durable (§3.8).
 func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	if to := c.Find(m.To.ID); to != nil {
 		c.CountRareInSent(s, m, to.Slot)

@@ -17,7 +17,7 @@ func (c *Checker) checkLeaseQuorum(leader *cluster.Server) {
 	}
 }
 
-// wouldVote reports whether a server would grant a pre-vote to a candidate with the best possible log.
+// wouldVote reports whether a server would grant a pre-vote to a candidate whose log is ahead of the server's own log.
 func (c *Checker) wouldVote(s *cluster.Server) bool {
 	if !s.Up {
 		return false

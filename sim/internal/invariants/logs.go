@@ -42,7 +42,8 @@ func (t *entryTable) add(index raft.Index, entry referencelog.Entry) bool {
 	return true
 }
 
-// Wrote checks a write and applies it to the reference log.
+// Wrote checks a write that a server has submitted, and applies the write to d.WrittenLog, the model of the server's
+// log.
 func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Write) {
 	log := &d.WrittenLog
 	switch w.Kind {
@@ -125,7 +126,7 @@ func (c *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.In
 }
 
 // checkAppend checks new entries for Log Matching against every entry that any server has written, and appends them to
-// the reference log.
+// d.WrittenLog.
 func (c *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
 	log := &d.WrittenLog
 	c.Evaluated[rules.AtEntry] += uint64(len(w.Entries))
@@ -203,8 +204,9 @@ func (c *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
 	c.checkReplica(leader, s.ID, durable, m.Index)
 }
 
-// CheckReplyIndex checks that a follower acknowledges no index beyond both the leader's message and its own commit
-// index. Any further entries in the follower's log may differ from the leader's entries (§3.5).
+// CheckReplyIndex checks a follower's replies to the message m. The follower may acknowledge entries only up to the
+// last index of m or up to its own commit index, whichever is higher, because any further entries in its log may differ
+// from the leader's entries (§3.5).
 func (c *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.Effects) {
 	limit := s.Driver.Node().Commit()
 	switch m.Kind {

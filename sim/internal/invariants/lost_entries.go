@@ -20,8 +20,9 @@ func (c *Checker) checkRepair(d *storage.Disk, e *raft.Entry) {
 	}
 }
 
-// checkNoLostBody records an acknowledgement, and checks that it covers no uncommitted entry that is damaged on the
-// server's disk. Otherwise the leader would count a replica that does not exist, and a committed entry could be lost.
+// checkNoLostBody checks that a server acknowledges no uncommitted entry that is damaged on its disk. Otherwise the
+// leader would count a replica that does not exist, and a committed entry could be lost. It also records the highest
+// index that the server has acknowledged.
 func (c *Checker) checkNoLostBody(s *cluster.Server, reply *raft.Message) {
 	c.Evaluated[rules.AtEntryDataCheck]++
 	d := &s.Disk

@@ -9,7 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// A rareEvent is a rare event with the function that detects it in a step.
+// A rareEvent pairs a rare situation, which long test runs are expected to reach, with the function that detects the
+// situation in a step.
 type rareEvent struct {
 	event  coverage.RareEvent
 	occurs func(*stepView) bool
@@ -249,8 +250,9 @@ func (c *Checker) splitVote(term raft.Term) bool {
 	return first != 0 && c.Ballots.candidates[first-1].next != 0
 }
 
-// CountRareInSent tracks whether the leader is pipelining entries or sending a snapshot to the server in slot to, and
-// counts snapshot chunks that are sent again.
+// CountRareInSent updates s.RareEventState for a message that s sends to the server in slot to. It records whether s is
+// pipelining entries, sending a snapshot or transferring its leadership, and counts the snapshot transfers that resume
+// with a repeated chunk.
 func (c *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	switch bit := uint16(1) << to; m.Kind {
 	case raft.Append:
@@ -338,7 +340,8 @@ func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	}
 }
 
-// CountRareInLease counts why a leader has refused a lease read: it began a leadership transfer, or its lease expired.
+// CountRareInLease is called when a server has refused a lease read. It counts a rare event if the server is a leader
+// that has begun a leadership transfer, or whose lease has expired.
 func (c *Checker) CountRareInLease(s *cluster.Server) {
 	if s.LastState.Role != raft.Leader {
 		return

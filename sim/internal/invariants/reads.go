@@ -33,8 +33,9 @@ func (c *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term,
 // readModeNames are the names of the read modes in failure messages.
 var readModeNames = [...]string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"}
 
-// CheckRead checks that a read sees at least the index acked, which clients had seen before the read began. It also
-// checks that the server reads the same state that other servers had at its applied index.
+// CheckRead checks that a read reflects the log at least up to acked. For a read that must be linearizable, acked is
+// the highest index that clients had seen before the read began, and otherwise it is 0. CheckRead also checks that the
+// server's state equals the state that other servers had at the same applied index.
 func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, acked raft.Index) {
 	c.Coverage[coverage.Reads]++
 	c.Evaluated[rules.AtRead]++

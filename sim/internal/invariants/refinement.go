@@ -19,10 +19,12 @@ type Refinement struct {
 	steps   uint64
 }
 
-// With Options.Lemmas, every lemma is evaluated for auditSamples sample values once in every auditEvery steps.
+// With Options.Lemmas, the lemmas of the specification's proof are evaluated once in every auditEvery steps. Each lemma
+// is tried with up to auditSamples combinations of values for its variables.
 const auditEvery, auditSamples = 500, 100
 
-// canAudit is false in WebAssembly, so that the linker leaves the lemmas out of the playground's download.
+// canAudit says whether the proof's lemmas can be evaluated. It is false in WebAssembly, so that the linker leaves the
+// lemmas out of the playground's download.
 const canAudit = runtime.GOARCH != "wasm"
 
 // SpecServer returns the specification's number for a server's current incarnation.

@@ -16,12 +16,12 @@ import (
 // scanEvery is the average number of events between scans.
 const scanEvery = 100
 
-// replayEvery is the number of scans between rebuilds of a state machine.
+// replayEvery says how often a scan also rebuilds one server's state machine from its store: once in this many scans.
 const replayEvery = 8
 
-// A StoreScan is a second, independent check of Raft's guarantees. It reads every entry of every store, and uses
-// neither the reference logs' hashes nor the [Checker], so it still finds a violation that a bug in the Checker would
-// hide. A scan is slow, so it runs after only one event in a hundred.
+// A StoreScan is a second, independent check of Raft's guarantees. It reads the entries from the stores themselves, and
+// uses neither the hashes of package referencelog nor the [Checker], so it can find a violation that a bug in the
+// Checker would hide. A scan is slow, so a normal run scans after only about one event in scanEvery.
 type StoreScan struct {
 	cluster *cluster.Cluster
 	Count   uint64 // the number of scans so far
@@ -53,11 +53,12 @@ type scannedEntry struct {
 	configuration uint32 // a position in scannedLog.changes plus one, or 0 for no configuration
 }
 
-// Due reports whether a scan follows the event with the given number. It hashes the number instead of drawing a
-// decision, so that scans do not change the run.
+// Due reports whether a scan follows the event with the given number. It hashes the number instead of using the run's
+// source of random choices, so that scans do not change the run.
 func (s *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
 
-// Run reads all stores. It checks each store by itself, against the other stores, and against its node.
+// Run reads all stores. It checks that each store is consistent in itself, with the other stores, and with its server's
+// node if the server is running.
 func (s *StoreScan) Run(c *cluster.Cluster) {
 	s.cluster = c
 	s.Count++
@@ -289,8 +290,8 @@ func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 	return len(x)
 }
 
-// checkCommitted checks that the entry at the highest commit index of any server is held by a
-// quorum, and by the leader of the highest term (§3.6.3).
+// checkCommitted takes the highest commit index of any running server, and checks that a quorum holds the entry at that
+// index. If the highest term has a running leader, that leader must hold the entry too (§3.6.3).
 func (s *StoreScan) checkCommitted(logs []scannedLog) {
 	var ahead *scannedLog
 	highest := raft.Term(0)
@@ -333,8 +334,8 @@ func (s *StoreScan) checkCommitted(logs []scannedLog) {
 	}
 }
 
-// holders returns the slots of the members whose stores hold the entry that the log ahead has at index. Members whose
-// disks were wiped count as holders, because their earlier logs are unknown.
+// holders returns the set of c's members whose stores hold the same entry at index as ahead does. Members whose disks
+// were wiped count as holders, because the scan can't know their earlier logs.
 func holders(logs []scannedLog, ahead *scannedLog, index raft.Index, c *raft.Configuration) raft.MemberSet {
 	set := raft.MemberSet(0)
 	for i := range logs {
@@ -356,7 +357,8 @@ func (l *scannedLog) has(other *scannedLog, index raft.Index) bool {
 	return known && mine == theirs
 }
 
-// wipedSlot returns the slot of an earlier incarnation of the server, whose log is unknown.
+// wipedSlot returns the set that holds the member which s was before its disk was wiped. The set is empty if c has no
+// such member.
 func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if m := c.Members[membership.FirstSlot(rest)]; m.ID == s.ID && m != s.Member {
@@ -409,8 +411,8 @@ func (s *StoreScan) Replay(l *scannedLog) {
 	s.compareSnapshots(l)
 }
 
-// compareSnapshots checks that snapshots at the same index have equal metadata. It also compares their bytes, unless
-// faults may corrupt the snapshots of this kind of store.
+// compareSnapshots checks that other servers' snapshots at the same index as l's snapshot have the same metadata. It
+// also compares their bytes, unless faults may corrupt the snapshots of this kind of store.
 func (s *StoreScan) compareSnapshots(l *scannedLog) {
 	mine := &l.stored.Snapshot
 	if mine.Index == 0 {

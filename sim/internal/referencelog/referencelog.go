@@ -37,7 +37,7 @@ func (l *Log) Reset() {
 // At returns the entry at an index, which must be from Base to Last.
 func (l *Log) At(index raft.Index) Entry { return l.Entries[index] }
 
-// Holds reports whether there is an entry at an index.
+// Holds reports whether index is from Base to Last, so that At may be called with it.
 func (l *Log) Holds(index raft.Index) bool { return l.Base <= index && index <= l.Last }
 
 // Put appends an entry.

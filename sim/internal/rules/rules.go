@@ -1,5 +1,5 @@
-// Package rules lists every invariant that the simulator checks, with the reason why it must hold, and counts how often
-// each was checked. The API calls a named invariant a rule.
+// Package rules is the registry of the invariants that the simulator checks, with the reason why each must hold. It
+// also counts how often each was checked. The API calls a named invariant a rule.
 package rules
 
 // A Class says how the violation of an invariant can be observed.
@@ -12,8 +12,8 @@ const (
 	Invariant Class = iota
 	// Outcome is the class of violations that users can see in the responses to clients or in the state machines.
 	Outcome
-	// Liveness is the class of violations that users see as a lack of progress. Like Outcome, it is also checked with
-	// Options.BlackBoxOnly.
+	// Liveness is the class of violations that users see as a lack of progress. Runs with Options.BlackBoxOnly check
+	// only the classes Outcome and Liveness.
 	Liveness
 )
 
@@ -206,13 +206,15 @@ var all = []Rule{
 			"with each other (§6.3).",
 	},
 	{"value", Outcome, []Trigger{AtRead}, "A read must return the value that the applied commands produced."},
-	// A search with Porcupine looks for any order that explains the responses, without relying on the log.
+	// A linearizability checker looks for any order of the operations that explains the responses, without relying on
+	// the log.
 	{
 		"linearizability", Outcome, []Trigger{AtLinearizabilitySearch},
 		"The responses to clients must be explained by some order in which each operation takes effect between " +
 			"its request and its response (§6.3).",
 	},
-	// A client's session must return a response that is possible for the command.
+	// The session layer, which detects retried commands, must give each client the response to that client's own
+	// command.
 	{"session", Outcome, []Trigger{AtAnswer}, "A response must belong to the command that the client sent (§6.3)."},
 	// Acknowledged writes are compared with the state machines.
 	{

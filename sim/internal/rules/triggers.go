@@ -48,7 +48,7 @@ const (
 	Triggers
 )
 
-// Evaluations counts how often each trigger has occurred.
+// Evaluations holds, for each Trigger, how often a run has reached that kind of moment and checked its invariants.
 type Evaluations [Triggers]uint64
 
 // Of returns how often the named invariant was checked, which is the sum over its triggers.

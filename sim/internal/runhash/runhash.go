@@ -1,5 +1,5 @@
-// Package runhash implements the hash that summarizes everything that happens in a run. Recordings and reports contain
-// its values, so the algorithm must never change.
+// Package runhash implements the hash that summarizes a run. Recordings and reports contain its values, so the
+// algorithm must never change.
 package runhash
 
 import "math/bits"

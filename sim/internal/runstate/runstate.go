@@ -14,24 +14,24 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A RunState holds a run's options, decisions, virtual time, event queue, counters and failure.
+// A RunState holds a run's options, source of random choices, virtual time, event queue, counters and failure.
 type RunState struct {
 	Options   options.Options
 	Decisions decisions.Source
 	Now       uint64 // the virtual time since the start, in nanoseconds; the servers' clocks may deviate from it
 	Queue     events.Queue
-	Healed    bool // the fault phase has ended
+	Healed    bool // the simulator has stopped injecting faults, and the cluster must recover
 	Degraded  bool // the degradation phase has begun, in which some servers are permanently slow
 
 	Events    uint64
-	Hash      uint64 // a hash of everything that has happened
+	Hash      uint64 // a hash of the steps, messages and crashes so far, by which two runs are compared
 	Coverage  coverage.Counts
 	Rare      [coverage.RareEventsMax]uint64
 	Evaluated rules.Evaluations
 	Failure   *rules.Failure     // the first violation, or nil
 	Emit      func(*trace.Event) // receives trace events; nil if the run is not traced
 
-	Acting  *Process                  // the server that most recently started or began a step; a panic is blamed on it
+	Acting  *Process                  // the server that last started or called Disk.Room, as steps do; blamed for a panic
 	Scratch [raft.MaxBatch]raft.Entry // a buffer for reading entries
 }
 
@@ -42,7 +42,7 @@ type Process struct {
 	Up         bool
 	Boot       uint32   // increases at every start and crash, so that events for an earlier process are ignored
 	CrashAfter int64    // the number of writes and messages before an injected crash; negative for no crash
-	Wrote      uint64   // the number of the event in which the server last wrote to its store
+	Wrote      uint64   // the value of RunState.Events when the server last wrote to its store
 	Slowness   Slowness // applies only while the run is Degraded
 }
 
@@ -58,8 +58,9 @@ func (r *RunState) SlownessOf(p *Process) Slowness {
 	return p.Slowness
 }
 
-// CrashPoint is called before each write and each message, and counts CrashAfter down. When the injected crash is due,
-// CrashPoint panics with p to abort the step. The event loop recovers from the panic and crashes the server.
+// CrashPoint marks a moment at which an injected crash can happen, just before a write or a message. It counts
+// CrashAfter down, and when the crash is due, it panics with p to abort the step. The event loop recovers from the
+// panic and crashes the server.
 func (p *Process) CrashPoint() {
 	if p.CrashAfter < 0 {
 		return
@@ -111,10 +112,10 @@ func (r *RunState) Fail(rule, format string, arguments ...any) {
 // contain the hash, so the packing must not change.
 func (r *RunState) AddToHash(a, b uint64) { r.Hash = runhash.Mix(runhash.Mix(r.Hash, a), b) }
 
-// CountRare counts a rare event.
+// CountRare counts one occurrence of a rare situation that long test runs are expected to reach.
 func (r *RunState) CountRare(event coverage.RareEvent) { r.Rare[event]++ }
 
-// Event returns a trace event for Emit. Callers first check that Emit is set, because tracing is expensive.
+// Event returns a trace event of the given kind at the current time, for the server p if p is not nil.
 func (r *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
 	shown := trace.Event{At: r.Now, Step: r.Events, Kind: kind}
 	if p != nil {
@@ -123,7 +124,7 @@ func (r *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
 	return shown
 }
 
-// Tracef emits a fault event for a server, if the run is traced.
+// Tracef adds a formatted description of a server's fault to the trace, if the run is traced.
 func (r *RunState) Tracef(p *Process, format string, arguments ...any) {
 	if r.Emit == nil {
 		return

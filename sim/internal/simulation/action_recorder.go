@@ -9,27 +9,28 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// These actions stand for steps of the simulator that are not events. Recordings contain their names.
+// Most actions of a recording stand for events from the event queue. These are the names of the other actions.
 const (
 	BootstrapAction = "found" // always the first action
 	EndFaultsAction = "calm"  // the fault phase ends
-	// The next two actions occur only at the end of a shrunk list.
+	// The next two actions are never recorded. The shrinker may add one of them to the end of a list of actions.
 	HealAction  = "heal"  // the faults end, events are scheduled normally again, and the cluster must recover
 	CheckAction = "judge" // the clients' histories are checked
 )
 
-// A Recorder records a run as a list of actions, which the shrinker can then shorten. The run's decision source must
-// have Record set.
+// A Recorder records a run as a list of actions, which the shrinker can then shorten. An action is usually one event,
+// together with the random choices that were made while the event was handled. The run's decisions.Source must have
+// Record set.
 type Recorder struct {
 	Actions []trace.Action
-	// healing is the number of choices that had been drawn when healing began. It is 0 before healing, and again after
-	// the next event.
+	// healing is the number of random choices that had been made when the faults began to end. It is 0 before that
+	// moment, and is reset to 0 by the next event.
 	healing int
-	// Heal holds the choices that were drawn between the start of healing and the next event.
+	// Heal holds the random choices with which the faults were ended, which the shrinker needs for a HealAction.
 	Heal []uint64
 }
 
-// add appends an action, together with the choices that were drawn from position since on.
+// add appends an action, and stores in it the run's random choices from position since onwards.
 func (r *Recorder) add(sim *Simulation, a *trace.Action, since int) {
 	a.Choices = slices.Clone(sim.Decisions.Choices[since:])
 	r.Actions = append(r.Actions, *a)
@@ -50,7 +51,8 @@ func (r *Recorder) beginEndOfFaults(sim *Simulation) func() {
 	return func() { r.add(sim, &trace.Action{Kind: EndFaultsAction, At: sim.Now}, since) }
 }
 
-// dispatch dispatches an event and records it, unless it has no effect.
+// dispatch handles an event and records it as an action. It does not record an event for a process that has ended or is
+// paused, nor a Deliver, Wake or AbortTransfer event that had no effect.
 func (r *Recorder) dispatch(sim *Simulation, e *events.Event) {
 	if r.healing > 0 {
 		r.Heal = slices.Clone(sim.Decisions.Choices[r.healing:])
@@ -78,7 +80,8 @@ func (s *Simulation) isForInactiveProcess(e *events.Event) bool {
 	return (e.Kind != events.Deliver && e.Boot != server.Boot) || (server.Up && server.PausedUntil > s.Now)
 }
 
-// actionOf converts an event to an action, without the choices that the event will draw.
+// actionOf converts an event to an action. The action has no random choices yet, because the event has not been
+// handled.
 func (s *Simulation) actionOf(e *events.Event) trace.Action {
 	a := trace.Action{Kind: events.Names[e.Kind], Server: e.Server + 1, At: s.Now, Value: e.Value}
 	switch e.Kind {

@@ -22,11 +22,13 @@ type actionReplay struct {
 	// pending holds the other events that an action can trigger only after they were scheduled, such as disk
 	// completions.
 	pending []events.Event
-	// shift is the last delivered message's number minus the number in its action, modulo 2⁶⁴.
+	// shift is how far the messages' numbers have moved from the recorded numbers because actions were omitted. It is
+	// the number of the last delivered message minus the number in that message's action, modulo 2⁶⁴.
 	shift uint64
 }
 
-// push takes an event that would otherwise go into the event queue, and keeps it until an action asks for it.
+// push receives the events that would otherwise go into the event queue. It keeps the events that a later action may
+// need, and drops the others.
 func (r *actionReplay) push(e events.Event) {
 	switch e.Kind {
 	case events.Deliver:
@@ -139,7 +141,8 @@ func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 	return true
 }
 
-// ready reports whether server s can handle the action's event now, and fills in the event if so.
+// ready reports whether server s can handle the action's event now. For a message or a pending event, it also completes
+// e from the event that push has kept. For a timer, it advances the time to the server's deadline.
 func (r *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	switch e.Kind {
 	case events.Deliver:
@@ -156,7 +159,8 @@ func (r *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server
 	return r.takePending(e)
 }
 
-// advanceToTimer lets time pass until a server's timer fires. It returns false if none will.
+// advanceToTimer advances the virtual time to a server's next deadline. It returns false if the server is down or has
+// no deadline.
 func (s *Simulation) advanceToTimer(server *cluster.Server) bool {
 	if !server.Up {
 		return false

@@ -26,11 +26,12 @@ func init() {
 type degradation struct {
 	*Simulation
 	slowness runstate.Slowness
-	unit     uint64 // how many election timeouts one write may take; the time limits are multiples of it
+	unit     uint64 // how many election timeouts a client's write may take; the time limits are multiples of it
 }
 
-// degrade sometimes makes servers permanently slow, and may also cut one server off. It checks that the cluster keeps
-// committing, lets the cut-off server catch up, and can still demote and promote a member.
+// degrade runs the degradation phase, with the probability Options.Degradation. It makes servers permanently slow, and
+// may also cut one server off for a while. It checks that the cluster keeps committing, that every voter catches up
+// after the links are restored, and that a follower can still be demoted and promoted.
 func (s *Simulation) degrade() {
 	if s.Options.Degradation == 0 || !s.Decisions.Chance(s.Options.Degradation) {
 		return
@@ -79,7 +80,8 @@ func (s *Simulation) drawDegradation() degradation {
 	return degradation{s, slowness, 1 + (2*slowness.Sync+2*slowness.Message+slowness.Apply+timeout-1)/timeout}
 }
 
-// expect fails the run unless the condition holds within the given multiple of d.unit.
+// expect advances time until holds returns true, and fails the run if that takes more than units*d.unit election
+// timeouts.
 func (d *degradation) expect(rule string, units uint64, what string, holds func() bool) {
 	if !d.await(units*d.unit, holds) {
 		d.Fail(rule, "waited %d election timeouts for %s, with slowness %+v (%s)", units*d.unit, what, d.slowness, d.status())

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// One in rerunEvery passing seeds is run twice, to check that the simulation is deterministic.
+// About one in rerunEvery passing seeds is run twice, to check that the simulation is deterministic.
 const rerunEvery = 20
 
 // rerunDue reports whether a seed should be run again. That is true for every failing seed, and for one passing seed in

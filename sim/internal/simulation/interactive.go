@@ -21,7 +21,7 @@ type InteractiveRun struct {
 	options    options.Options
 }
 
-// Play begins an interactive run, and passes every event to emit. An event is valid only during that call.
+// Play begins an interactive run, and passes every trace event to emit. An event is valid only during that call.
 func Play(seed uint64, options options.Options, emit func(*trace.Event)) *InteractiveRun {
 	options.Interactive = true
 	s := &InteractiveRun{seed: seed, options: options}
@@ -49,7 +49,8 @@ func (r *InteractiveRun) Failure() *rules.Failure { return r.Simulation.Failure 
 // Wait processes the next event.
 func (r *InteractiveRun) Wait() { r.choose(waitMove) }
 
-// choose makes the next move, using the given choices in place of the move's first random decisions.
+// choose makes the next move. The given choices replace the first random choices, which select the move and its
+// arguments.
 func (r *InteractiveRun) choose(choices ...uint64) {
 	sim := &r.Simulation
 	if sim.Failure != nil {
@@ -79,6 +80,9 @@ func (r *InteractiveRun) choose(choices ...uint64) {
 //	members                                for each server: 0 not a member, 1 voter, 2 learner
 //	transfer                               the server that should become leader
 //	snapshot                               server; two zeros to compact the whole log
+//
+// For write, this list assumes the playground's options. With other options, further arguments, such as the size of
+// the commands and of the batch, come after the server.
 func (r *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 	number := slices.IndexFunc(moves, func(m move) bool { return m.name == name })
 	if number < firstPlayerMove {
@@ -120,8 +124,8 @@ type InFlightMessage struct {
 	Arrives uint64 // the virtual time of its arrival in nanoseconds, unless a move changes that
 }
 
-// InFlight appends the messages in flight to list, once for each duplicate. It omits messages that wait at a paused
-// server.
+// InFlight appends the messages in flight to list. A duplicated message appears once for each copy. Messages that wait
+// at a paused server are omitted.
 func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 	sim := &r.Simulation
 	for i := range sim.Queue.Heap {
@@ -132,8 +136,8 @@ func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 	return list
 }
 
-// ElectionDeadline returns a server's election deadline in nanoseconds of virtual time, or 0 if it has none. Servers
-// are numbered from 1.
+// ElectionDeadline returns the virtual time, in nanoseconds, at which a server's timer fires next, normally to start an
+// election. It returns 0 if the server is down, is a leader or has no timer running. Servers are numbered from 1.
 func (r *InteractiveRun) ElectionDeadline(server int) uint64 {
 	s := r.Simulation.Servers[server-1]
 	if !s.Up || s.LastState.Role == raft.Leader {

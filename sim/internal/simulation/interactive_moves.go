@@ -14,14 +14,15 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A move is something that a player can do to the cluster. A move draws its arguments from the decision source, so that
-// any sequence of decisions is a valid sequence of moves.
+// A move is something that a player can do to the cluster. A move takes its arguments from the run's source of random
+// choices, so that a recording of the choices is enough to replay the moves.
 type move struct {
 	name string
 	does func(*Simulation)
 }
 
-// These constants are positions in moves. endMove is zero, so a run ends when its recording is exhausted.
+// These constants are positions in moves. An exhausted recording yields zeros, so endMove is zero in order to end the
+// replay there.
 const (
 	endMove  = iota
 	waitMove // processes the next event
@@ -56,7 +57,7 @@ var moves = []move{
 	{"snapshot", (*Simulation).playSnapshot},
 }
 
-// play makes moves until a decision ends the run.
+// play makes moves until endMove is chosen, the run fails, or a replay reaches its limit.
 func (s *Simulation) play() {
 	for s.Failure == nil && s.nextMove() {
 		if s.Failure == nil && s.halt != nil && s.halt.reached(s, s.Queue.Heap[0].At) {
@@ -78,7 +79,7 @@ func (s *Simulation) nextMove() bool {
 	return true
 }
 
-// makeMove makes a move at a drawn time between now and the next event.
+// makeMove advances the virtual time by a chosen amount, at most to the next event, and then makes a move.
 func (s *Simulation) makeMove(does func(*Simulation)) {
 	defer s.RecoverPanic()
 	s.Now += s.Decisions.Draw(s.Queue.Heap[0].At - min(s.Now, s.Queue.Heap[0].At) + 1)
@@ -248,7 +249,7 @@ func (s *Simulation) messageAt(place int) *raft.Message {
 	return &s.Network.Packets.All[uint32(s.Queue.Heap[place].Value)].Message
 }
 
-// playWrite makes a client send its next command to a server.
+// playWrite sends a proposal with the next commands of one or more clients to a server.
 func (s *Simulation) playWrite() {
 	if server := s.anyResponsiveServer(); server != nil {
 		s.skipToIdleClient(&s.Workload.Turn)
@@ -273,8 +274,8 @@ func (s *Simulation) anyResponsiveServer() *cluster.Server {
 	return nil
 }
 
-// skipToIdleClient advances turn so that the next client is idle and has a session. If there is no such client, turn
-// stays as it is.
+// skipToIdleClient advances turn, the clients' round-robin index, so that the next client in line is idle and has a
+// session. If there is no such client, turn stays as it is.
 func (s *Simulation) skipToIdleClient(turn *int) {
 	for i := range s.Workload.Clients {
 		next := (*turn + i) % len(s.Workload.Clients)
@@ -288,8 +289,8 @@ func (s *Simulation) skipToIdleClient(turn *int) {
 // playClients sets whether clients propose on their own.
 func (s *Simulation) playClients() { s.Workload.Quiet = s.Decisions.Draw(2) == 0 }
 
-// playMembers asks the leader for a new configuration. For each server, a decision chooses whether it becomes a voter,
-// a learner or neither.
+// playMembers asks the leader for a new configuration. The move has one argument for each server, which says whether
+// the server becomes a voter, a learner or neither.
 func (s *Simulation) playMembers() {
 	var r membership.MemberList
 	for _, server := range s.Servers[:s.Count] {
@@ -305,7 +306,7 @@ func (s *Simulation) playMembers() {
 	}
 }
 
-// playTransfer transfers leadership to a server.
+// playTransfer asks the leader to transfer its leadership to a server.
 func (s *Simulation) playTransfer() {
 	to := s.AnyServer()
 	if leader := s.responsiveLeader(); leader != nil && leader != to {
@@ -327,7 +328,7 @@ func (s *Simulation) playSnapshot() {
 	}
 }
 
-// traceLinks emits the player's change to the network.
+// traceLinks adds a description of the player's change to the network to the trace, if the run is traced.
 func (s *Simulation) traceLinks(format string, arguments ...any) {
 	if s.Emit != nil {
 		s.TraceNetwork(fmt.Sprintf(format, arguments...))

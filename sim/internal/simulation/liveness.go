@@ -15,7 +15,7 @@ const (
 	membershipBound  = 60
 	answersBound     = 60
 	convergenceBound = 60
-	stableLength     = 5 // how long the leader must then stay in office
+	stableLength     = 5 // how long the leader must remain leader after the recovery
 )
 
 // checkLiveness ends all faults, or only the faults within a surviving quorum, and checks that the healed servers
@@ -45,7 +45,7 @@ func (s *Simulation) checkLiveness() {
 		(*Simulation).expectConvergence, (*Simulation).cutCandidate, (*Simulation).degrade,
 	}
 	if s.Workload.Custom != nil {
-		// The remaining steps test only Raft, and not the custom state machine.
+		// Only the first four checks are run, because the other checks test Raft and not the custom state machine.
 		steps = steps[:4]
 	}
 	for _, step := range steps {
@@ -56,7 +56,8 @@ func (s *Simulation) checkLiveness() {
 	}
 }
 
-// endFaults heals all servers, or only the servers of the surviving quorum.
+// endFaults stops injecting faults, and repairs or restarts the servers that must recover. These are all servers, or
+// the servers in s.Surviving if that set is not zero.
 func (s *Simulation) endFaults() {
 	if s.Recorder != nil {
 		defer s.Recorder.beginEndOfFaults(s)()
@@ -112,8 +113,8 @@ func (s *Simulation) await(timeouts uint64, holds func() bool) bool {
 	return true
 }
 
-// expectLeader waits for an established leader, and for clients to see a higher index than they had seen when the
-// faults ended.
+// expectLeader checks that a leader commits an entry of its own term in time, and that clients see a higher log index
+// than they had seen when the faults ended. The run does not fail if isExemptFromLiveness finds a known reason.
 func (s *Simulation) expectLeader() {
 	s.Evaluated[rules.AtLeaderAwaited]++
 	before := s.Invariants.Acked
@@ -127,9 +128,9 @@ func (s *Simulation) expectLeader() {
 	}
 }
 
-// repairBound returns the extra election timeouts that are allowed for electing a server with damaged entries. Without
-// a leader, such a server fetches one entry per election from a random member, and possibly only one member has the
-// entry.
+// repairBound returns how many extra election timeouts a run with Options.LoseAllButOneCopy may take to elect a leader.
+// Without a leader, a server with damaged entries fetches one entry per election from a random member, and possibly
+// only one member has the entry.
 func (s *Simulation) repairBound() uint64 {
 	bodies := uint64(0)
 	for _, server := range s.Servers[:s.Count] {
@@ -140,7 +141,8 @@ func (s *Simulation) repairBound() uint64 {
 	return 30 * bodies
 }
 
-// expectMembership waits until membershipSettled is true.
+// expectMembership checks that the simulated operator completes its membership changes, such as replacing the members
+// that lost their disks, within membershipBound election timeouts.
 func (s *Simulation) expectMembership() {
 	s.Evaluated[rules.AtMembershipAwaited]++
 	if !s.await(membershipBound, s.membershipSettled) {
@@ -182,7 +184,8 @@ func (s *Simulation) expectConvergence() {
 func (s *Simulation) expectAnswers() {
 	s.Evaluated[rules.AtAnswersAwaited]++
 	before := s.Now
-	// Clients take turns and propose more than two entries per election timeout, so the bound grows with both numbers.
+	// The bound grows with the number of entries to commit, at two entries per election timeout. It also grows with the
+	// number of clients, because the clients take turns.
 	bound := answersBound + s.entriesLeftToCommit()/2 + uint64(len(s.Workload.Clients))
 	if !s.await(bound, func() bool { return !s.pending(before) }) {
 		s.Fail("liveness-pending", "%d election timeouts after the cluster recovered, a client still waits for a response (%s)",
@@ -256,8 +259,8 @@ func (s *Simulation) converged() bool {
 	return true
 }
 
-// expectStableLeader waits until all delayed messages and writes have completed, and then checks that the leader and
-// the term stay the same.
+// expectStableLeader checks that the leader and the term stay the same for stableLength election timeouts. It first
+// lets time pass, so that messages and writes that the faults have delayed can complete.
 func (s *Simulation) expectStableLeader() {
 	s.Until(max(s.Now, s.Options.FaultPhase+4*s.Options.FaultLength))
 	leader := s.EstablishedLeader()
@@ -318,9 +321,9 @@ func (s *Simulation) cutLeaderToFollower() {
 	s.expectSame(leader, term, "when a follower heard it again")
 }
 
-// cutCandidate, in one run of eight, drops a voter's messages while it campaigns after a leadership transfer (§3.10).
-// The voter then has a higher term than the leader, but its pre-votes do not depose the leader. The cluster must still
-// converge.
+// cutCandidate transfers leadership to a voter (§3.10) whose outgoing messages are dropped, so that the voter campaigns
+// in vain. The voter then has a higher term than the leader, but its pre-votes do not depose the leader. The cluster
+// must still converge after the links are restored. A call runs this test with a probability of one in eight.
 func (s *Simulation) cutCandidate() {
 	if s.Decisions.Draw(8) != 7 {
 		return
@@ -343,7 +346,8 @@ func (s *Simulation) cutCandidate() {
 // pass advances time by the given number of election timeouts.
 func (s *Simulation) pass(timeouts uint64) { s.Until(s.Now + timeouts*s.Options.ElectionTimeout) }
 
-// expectSame checks that the given leader is still the leader, and that no member's term has increased.
+// expectSame checks that the given leader is still the leader, and that the highest term among the members is still
+// term.
 func (s *Simulation) expectSame(leader *cluster.Server, term raft.Term, when string) {
 	s.Evaluated[rules.AtStableLeader]++
 	if s.Failure == nil && (leader == nil || s.EstablishedLeader() != leader || s.highestTerm() != term) {

@@ -8,11 +8,13 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// A healed cluster, or a surviving quorum, must commit again, except in the few situations in this file. The simulator
-// verifies from the contents of the stores that such an exemption applies, and counts the run.
+// After the faults end, the cluster must commit again, except in the few situations in this file. If the cluster does
+// not commit, the simulator inspects the servers to see whether one of these exemptions applies. In that case the run
+// does not fail, and a coverage counter records the exemption.
 
-// isExemptFromLiveness reports whether the cluster can't commit again for a known reason, and counts that reason. The
-// third reason is that a leader outside the surviving quorum sent it a configuration in which it is no longer a quorum.
+// isExemptFromLiveness reports whether the cluster can't commit again for a known reason, and increments the coverage
+// counter for that reason. The reasons are that too many logs are full, that no server can be elected, or that a
+// configuration change has left the healed servers without a quorum.
 func (s *Simulation) isExemptFromLiveness() bool {
 	switch {
 	case s.logsFull():
@@ -44,11 +46,12 @@ func (s *Simulation) logsFull() bool {
 	return able != all && !membership.IsQuorum(able, config)
 }
 
-// logIsFull reports whether a server's log is completely full, including the reserve, and can't be compacted because
-// the server knows none of the entries to be committed.
+// logIsFull reports whether a server's log is completely full, including the space of Settings.Reserve, and can't be
+// compacted because the server knows none of the entries to be committed.
 //
-// Normally this counts only if the core's own entries have filled the reserve. If a former leader may be unable to
-// return, any entries count, because that leader may have committed them without telling its followers.
+// Normally the result is true only if the core's own entries, such as no-ops, are numerous enough to have filled the
+// reserve. If a former leader may be unable to return, the kind of the entries does not matter, because that leader may
+// have committed them without telling its followers.
 func (s *Simulation) logIsFull(server *cluster.Server) bool {
 	log := &server.Disk.WrittenLog
 	full := server.Up && server.Disk.Room().Entries == 0 && log.Base == server.LastState.Commit &&

@@ -17,7 +17,7 @@ type ReplayOptions struct {
 	// replay after that many events. Zero means no limit.
 	UntilTime  uint64
 	UntilEvent uint64
-	// Tell, if not nil, is called with every event. An event is valid only during that call.
+	// Tell, if not nil, is called with every trace event. An event is valid only during that call.
 	Tell func(*trace.Event)
 	// Journal, if not nil, returns the journal in which a server records its inputs, or nil for no journal.
 	Journal func(raft.ID) *trace.Journal

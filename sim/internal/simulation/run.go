@@ -19,12 +19,12 @@ type Result struct {
 	Seed      uint64
 	Options   options.Released
 	Failure   *rules.Failure // nil if all invariants held
-	Hash      uint64         // a hash of everything that happened
+	Hash      uint64         // a hash of the course of the run, by which two runs are compared
 	Messages  uint64         // the number of messages delivered to nodes
 	Events    uint64
 	Simulated uint64 // the virtual time that passed, in nanoseconds
-	Searches  uint64 // the number of linearizability searches
-	Undecided uint64 // the number of searches that were abandoned at their limit
+	Searches  uint64 // the number of searches for a linearization of the clients' operations
+	Undecided uint64 // the number of histories whose linearizability could not be decided within the limit
 	Scans     uint64 // the number of times that all stores were scanned
 	Coverage  coverage.Counts
 
@@ -41,7 +41,7 @@ func Run(seed uint64, options options.Options) Result {
 	return sim.Run(seed, &options, decisions.Random(seed))
 }
 
-// Run runs one seed, or recording, from the beginning to the end.
+// Run performs a whole run. source supplies the random choices, from a seed or from a recording.
 func (s *Simulation) Run(seed uint64, options *options.Options, source decisions.Source) Result {
 	s.Reset(options, source)
 	return s.finish(seed, options)
@@ -156,7 +156,7 @@ func (s *Simulation) status() string {
 	return b.String()
 }
 
-// Tape returns a recording with the run's seed, options and outcome, but without its choices or actions.
+// Tape returns a recording with the run's seed, options and outcome, but without the run's random choices or actions.
 func (r *Result) Tape() trace.Tape {
 	t := trace.Tape{Core: raft.Fingerprint, Seed: r.Seed, Options: options.Internal(&r.Options).Listed(), Hash: r.Hash}
 	if r.Failure != nil {
@@ -170,8 +170,9 @@ func (r *Result) Tape() trace.Tape {
 // and Options.SnapshotBytes must be enough for its state.
 func RunCustom(seed uint64, options options.Options, custom workload.Custom) Result {
 	var sim Simulation
+	// The history checks know only the built-in state machine.
 	options.CheckHistories = false
-	// The history checks know only the built-in registers, and a custom workload does not test the stores.
+	// A custom workload does not test the stores, so they are not scanned.
 	options.ScanStores = false
 	sim.Reset(&options, decisions.Random(seed))
 	sim.Workload.Custom = custom
@@ -180,7 +181,7 @@ func RunCustom(seed uint64, options options.Options, custom workload.Custom) Res
 	return sim.finish(seed, &options)
 }
 
-// Trace is like [Run], and passes every event to emit. An event is valid only during that call.
+// Trace is like [Run], and passes every trace event to emit. An event is valid only during that call.
 func Trace(seed uint64, options options.Options, emit func(*trace.Event)) Result {
 	var sim Simulation
 	sim.Emit = emit

@@ -27,7 +27,7 @@ type Simulation struct {
 	Recorder *Recorder     // records the run as actions, if not nil
 	halt     *stopReplay   // stops a replay early, if not nil
 	replay   *actionReplay // set while a list of actions is replayed
-	Sent     []uint64      // the total number of messages sent, after each replayed action
+	Sent     []uint64      // for each replayed action, the number of messages sent up to and including that action
 	instant  uint64        // the value of Events when virtual time last advanced
 }
 

@@ -8,9 +8,10 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// chooseSurvivors chooses a random surviving quorum. It starts with all members whose storage is good enough, and
-// removes random servers as long as the rest remain a quorum. It returns zero if too much is broken to form such a
-// quorum.
+// chooseSurvivors chooses a random quorum of servers whose faults will end while the other servers stay broken. It
+// starts with the members whose disks are usable and, unless Options.LoseAllButOneCopy is set, have no damaged entry.
+// It then removes some servers at random, provided that the rest remain a quorum and can repair each other's entries.
+// It returns zero if too much is broken to form such a quorum.
 func (s *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	var chosen cluster.SurvivingQuorum
 	for _, server := range s.Servers[:s.Count] {

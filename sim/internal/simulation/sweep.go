@@ -35,7 +35,8 @@ func (r *Result) Checks() []trace.Check {
 	return checks
 }
 
-// RareEvents returns how often each rare event occurred, by name. A long sweep must reach every rare event.
+// RareEvents returns how often each rare event occurred, by name. A rare event is a situation, such as a split vote,
+// that a long sweep is expected to reach.
 func (s *Summary) RareEvents() map[string]coverage.RareCount { return s.rare.ByName() }
 
 // MissingRareEvents returns the rare events that never occurred.
@@ -59,8 +60,8 @@ type Summary struct {
 	Events    uint64
 	Simulated uint64 // the virtual time that passed, in nanoseconds
 	Hash      uint64 // a hash of all runs' hashes, in the order of the seeds
-	Searches  uint64 // the number of linearizability searches
-	Undecided uint64 // the number of searches that were abandoned at their limit
+	Searches  uint64 // the number of searches for a linearization of the clients' operations
+	Undecided uint64 // the number of histories whose linearizability could not be decided within the limit
 	Scans     uint64 // the number of times that all stores were scanned
 	Coverage  coverage.Counts
 
