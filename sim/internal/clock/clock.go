@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 )
 
-// A Clock is a piecewise linear function of true time, of which only the current piece is kept.
-// It can drift, jump ahead and stand still, but never goes back.
+// A Clock is a piecewise linear function of true time, of which only the current piece is kept. The clock can drift,
+// jump ahead and stand still. It goes back only when [Clock.Set] simulates a reboot.
 type Clock struct {
 	Time         *uint64 // points to the true time, in nanoseconds
 	Decisions    *decisions.Source
@@ -18,14 +18,15 @@ type Clock struct {
 	shown        raft.Instant // what the clock shows until Since
 	RatePPM      int64        // how much faster than true time the clock runs, in parts per million
 	Unfit        bool         // the clock stops while its server is paused, so it is unfit for leases
-	JitterOffset uint64       // shifts every jitter by this many sixteenths of the jitter's limit
+	JitterOffset uint64       // Jitter adds this many sixteenths of its limit to each result, modulo the limit
 }
 
 // Now implements [raft.Clock].
 func (c *Clock) Now() raft.Instant { return c.Local(*c.Time) }
 
-// Jitter implements [raft.Clock]. JitterOffset gives each node a different jitter even if all decisions are zero, as in
-// a shrunk run. Otherwise, all nodes would time out together, and might split the vote forever.
+// Jitter implements [raft.Clock]. JitterOffset gives each node a different jitter even if all random decisions are
+// zero, as they can be after a failed run is shrunk. Otherwise, all nodes would time out together, and might split the
+// vote forever.
 func (c *Clock) Jitter(limit raft.Duration) raft.Duration {
 	most := uint64(limit)
 	return raft.Duration((c.Decisions.Draw(most) + most/16*c.JitterOffset) % most)
@@ -45,8 +46,8 @@ func (c *Clock) Local(trueTime uint64) raft.Instant {
 	return c.shown + raft.Instant(scale(trueTime-c.Since, uint64(decisions.Million+c.RatePPM), decisions.Million))
 }
 
-// TrueTime returns the earliest true time at which the clock shows an instant, assuming the
-// current rate.
+// TrueTime returns the earliest true time at which the clock shows an instant, assuming that the rate does not change.
+// It returns 0 if the clock had already reached that instant at its last change.
 func (c *Clock) TrueTime(shown raft.Instant) uint64 {
 	if shown <= c.shown {
 		return 0

@@ -1,5 +1,5 @@
-// Package coverage counts the faults and situations that runs reach. A check whose situation
-// never occurs proves nothing.
+// Package coverage counts the faults and situations that occur in runs, because a check proves nothing if the situation
+// that it checks never occurs.
 package coverage
 
 // These constants index [Counts]. Their number, order and names are part of package sim's released API, so add a
@@ -127,8 +127,8 @@ type Milestones struct {
 	ConfigurationChanges uint64
 }
 
-// Names are the counters' released names, from which the keys in JSON reports are derived. `driftless sim` replaces the
-// obscure names when it prints a table.
+// Names are the counters' names in the public API, from which the keys in JSON reports are derived. `driftless sim`
+// prints clearer names for some counters in its tables.
 var Names = [Kinds]string{
 	Elections:              "elections",
 	Restarts:               "restarts after a crash",

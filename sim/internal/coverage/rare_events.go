@@ -1,18 +1,17 @@
 package coverage
 
-// A RareEvent is an unusual situation that a long sweep must reach at least once. Otherwise, the invariants about that
-// situation were never tested.
+// A RareEvent is an unusual situation that a long sweep (a run of many seeds) should reach at least once. Otherwise,
+// the sweep has not tested the invariants in that situation.
 type RareEvent uint8
 
-// RareEventsMax limits the number of rare events, so that their counts fit in arrays, and summaries of sweeps can be
-// compared with ==.
+// RareEventsMax limits the number of rare events. Their counts can then be kept in arrays instead of slices, so that
+// the summaries of two sweeps can be compared with ==.
 const RareEventsMax = 96
 
 // RareNames are the names of the rare events, indexed by [RareEvent].
 var RareNames []string
 
-// NewRare registers a rare event under its name in reports. It is called while packages are
-// initialized.
+// NewRare registers a rare event under the name that reports show. Call it only while packages are being initialized.
 func NewRare(name string) RareEvent {
 	if len(RareNames) == RareEventsMax {
 		panic("too many rare events: raise coverage.RareEventsMax")

@@ -11,8 +11,8 @@ import (
 // A Source makes the decisions of one run, either at random from a seed or from a recording.
 //
 // By convention, zero is the most harmless choice, such as no fault or the shortest delay. A recording that has run out
-// yields zeros, and a recorded choice that exceeds its bound wraps around. Any list of choices is therefore a valid
-// run, which shrinking relies on.
+// yields zeros, and a recorded choice is taken modulo the bound of the draw. Any list of choices is therefore a valid
+// run, so the shrinker can edit the list freely.
 type Source struct {
 	state     uint64 // the state of the random number generator
 	Hash      uint64 // the hash of all decisions so far

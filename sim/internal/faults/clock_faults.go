@@ -21,7 +21,8 @@ func (f *Faults) driftClocks() {
 			s.SetClockRate(bound)
 		}
 	}
-	// A leader that could hear its successor would step down before it could serve a stale read.
+	// With ClockSlewPPM, the links to the leader are cut too, because a leader that heard from its successor would step
+	// down before it could serve a stale read.
 	if f.Options.ClockSlewPPM != 0 {
 		f.cutLeaderLinks(leaderIsolated)
 		return
@@ -30,7 +31,8 @@ func (f *Faults) driftClocks() {
 }
 
 // jumpClocks either moves one server's clock ahead, or moves all clocks but the leader's ahead and drops the leader's
-// messages. This happens in reality when a virtual machine resumes or a clock is set, and exceeds any bound on drift.
+// messages. Real clocks jump when a virtual machine resumes or when the time is set, and a jump exceeds any bound on
+// drift.
 func (f *Faults) jumpClocks() {
 	f.Coverage[coverage.ClockJumps]++
 	length := f.Decisions.Between(1, 2*f.Options.ElectionTimeout)

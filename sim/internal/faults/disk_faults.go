@@ -11,9 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// MayLoseBody reports whether a server's disk may lose the body of an entry, which is the entry's data. It applies
-// limit 2 of "Survivable damage" in docs/internals/simulator.md. An uncommitted entry may be lost only if the server
-// has not acknowledged it, and never from a write-ahead log, which notices damage only when it reads the entry.
+// MayLoseBody reports whether a fault may destroy the body (the data) of a durable command on a server's disk. If the
+// entry is committed, enough other servers must have intact copies. If it is uncommitted, the server must not have
+// acknowledged it, and the store must not be a write-ahead log, which notices damage only when it reads the entry.
 func (f *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	_, kind, size, ok := d.Header(index)
@@ -28,7 +28,7 @@ func (f *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 	return d.DurableLog.At(index).Hash == f.Invariants.Committed[index].Hash && f.IntactCopies(s, index) >= f.CopiesRequired()
 }
 
-// corruptBody destroys the body of an entry on a server's disk.
+// corruptBody destroys the data of a random entry on a random server's disk, if the damage limits allow that.
 func (f *Faults) corruptBody() {
 	s := f.AnyServer()
 	d := &s.Disk
@@ -46,7 +46,8 @@ func (f *Faults) corruptBody() {
 	f.corruptBodyAt(s, index)
 }
 
-// corruptBodyAt destroys the body of an entry if the damage limits allow that, and reports whether it did.
+// corruptBodyAt tries to destroy the data of an entry, and reports whether it did. It spares an entry that MayLoseBody
+// protects, unless the store is a write-ahead log and Options.UnsurvivableDamage is set.
 func (f *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	switch {
@@ -66,9 +67,10 @@ func (f *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	return true
 }
 
-// CorruptCompacted sets up a difficult repair. It destroys the body of an entry that another server has already
-// compacted into a snapshot, and then cuts the power. It damages the longest log that has such an entry, so that the
-// server with the snapshot is unlikely to win the following election.
+// CorruptCompacted tries to set up a difficult repair. It destroys the data of an entry that another server has already
+// compacted into a snapshot, and then cuts the power. Among the servers that have compacted less than another server,
+// it damages the server with the longest log, so that the server with the snapshot is unlikely to win the next
+// election.
 func (f *Faults) CorruptCompacted() {
 	var longest *cluster.Server
 	var lost raft.Index
@@ -94,8 +96,9 @@ func (f *Faults) CorruptCompacted() {
 	}
 }
 
-// corruptMetadata damages a part of a write-ahead log other than the bodies of entries. That part is either redundant
-// (damage limit 1), or irreplaceable, so that the server must rejoin with an empty disk (damage limit 3).
+// corruptMetadata tries to damage a part of a write-ahead log other than the entries' data. Either that part is
+// redundant, such as one of the two copies of a header, or it is irreplaceable, such as a snapshot, so that the server
+// must rejoin with an empty disk.
 func (f *Faults) corruptMetadata() {
 	s := f.AnyServer()
 	store := s.Disk.Wal
@@ -123,8 +126,8 @@ func (f *Faults) corruptMetadata() {
 	}
 }
 
-// victimLog chooses a victim and returns its write-ahead log. It returns nil if the victim is down or has another kind
-// of store.
+// victimLog chooses a server for a fault, and returns the server's write-ahead log. It returns nil if the chosen server
+// is down or has another kind of store.
 func (f *Faults) victimLog() *storage.LogStore {
 	s := f.victim()
 	if !s.Up || s.Disk.Wal == nil {
@@ -133,15 +136,16 @@ func (f *Faults) victimLog() *storage.LogStore {
 	return s.Disk.Wal
 }
 
-// failSync makes a server's next sync fail. Only some of the written data is then durable, although the page cache
-// still shows all of it.
+// failSync makes a server's next sync fail. Some of the written data may then not be durable, although the page cache
+// still shows all of the data.
 func (f *Faults) failSync() {
 	if store := f.victimLog(); store != nil {
 		store.Device.Fail(wal.Sync)
 	}
 }
 
-// failWrite makes one of a server's next file operations fail. It usually chooses a write, and never a sync.
+// failWrite chooses a kind of file operation (write, create, allocate, rename or remove), and makes a server's next
+// operation of that kind fail. A write is three times as likely as each other kind.
 func (f *Faults) failWrite() {
 	if store := f.victimLog(); store != nil {
 		kinds := [...]wal.OperationKind{wal.Write, wal.Write, wal.Write, wal.Create, wal.Allocate, wal.Rename, wal.Remove}
@@ -170,7 +174,8 @@ func (f *Faults) slowDisk() {
 	}
 }
 
-// misdirectWrite misdirects or drops a sector of a server's next batch.
+// misdirectWrite marks a server's write-ahead log so that one sector of its next write is dropped or goes to the wrong
+// place, if the damage limits then allow that.
 func (f *Faults) misdirectWrite() {
 	if store := f.victimLog(); store != nil {
 		store.MisdirectNext = true

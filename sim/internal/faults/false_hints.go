@@ -2,8 +2,9 @@ package faults
 
 import "github.com/driftless-raft/driftless/sim/internal/decisions"
 
-// hintFalsely tells some or all servers that a peer, usually the leader, is gone. The worst case for a lease is a
-// leader that is partitioned at the same time, because that leader can't refute the hint and continues to serve reads.
+// hintFalsely tells servers that a peer, usually the leader, is gone, whether or not the peer is running. Sometimes it
+// also cuts the leader off, which is the worst case for a lease, because the leader can't refute the hint and continues
+// to serve reads.
 func (f *Faults) hintFalsely() {
 	s := f.Leader
 	if s == nil || f.Decisions.Draw(8) == 7 {
@@ -11,7 +12,7 @@ func (f *Faults) hintFalsely() {
 	}
 	if s == f.Leader && f.Decisions.Draw(2) == 1 {
 		f.cutLeaderLinks(leaderIsolated)
-		// The hints wait for the leader's last messages, because those messages would refute an earlier hint.
+		// Delay the hints until the leader's last messages have arrived, because such a message would refute a hint.
 		s.SendHints(decisions.Million, f.Now+f.Options.DelayMax)
 		return
 	}

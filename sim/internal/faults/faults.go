@@ -1,4 +1,5 @@
-// Package faults injects faults into links, servers, clocks and disks.
+// Package faults injects faults into links, servers, clocks and disks. The numbered "damage limits" are the rules in
+// the section "Survivable damage" of docs/internals/simulator.md, which keep disk faults survivable.
 //
 // To add a fault, write a method that begins the fault, give the fault a weight in package options, and append both to
 // faultTable.
@@ -19,15 +20,15 @@ type Faults struct {
 
 	Cuts         uint64 // counts the partitions, so that a partition's end event can't heal a later partition
 	QuietUntil   uint64 // no proposals and no random membership changes are made before this time
-	calmUntil    uint64 // the regular faults are skipped until this time
+	calmUntil    uint64 // the faults that begin about once per Options.FaultEvery are skipped until this time
 	UnknownUntil uint64 // no random membership changes are made before this time, because a server was just lost
 }
 
 // The actions of fault events. An event's value holds the action in its lowest byte, and the action's argument in the
 // other bytes. Recordings contain these values, so the numbers and the packing must not change.
 const (
-	beginRegularFault = iota // begins a random fault, and schedules the next regular fault
-	beginExtraFault          // begins a random fault outside the regular schedule
+	beginRegularFault = iota // begins a random fault, and schedules this action again after about Options.FaultEvery
+	beginExtraFault          // begins a random fault, and does not schedule another
 	endPartition             // the argument is the value that Faults.Cuts had when the partition began
 	EndSlowServer            // removes the extra delay of messages to the event's server
 	EndFullDisk              // removes the limit on the disk space of the event's server
@@ -84,8 +85,9 @@ func (f *Faults) Handle(e *events.Event) {
 	f.beginFault()
 }
 
-// FaultOnEvent may schedule a fault right after an election, a leadership transfer or a membership change. The fault is
-// either a random fault or the given cut of the leader's links, such as [LeaderSendsNothing].
+// FaultOnEvent is called at an election, a leadership transfer or a membership change. With the chance
+// Options.FaultOnEvent, it schedules a fault for soon afterwards: either a random fault, or cutting the leader's links
+// as the argument says, such as [LeaderSendsNothing].
 func (f *Faults) FaultOnEvent(cut uint64) {
 	if f.Healed || !f.Decisions.Chance(f.Options.FaultOnEvent) {
 		return
@@ -163,8 +165,8 @@ func (f *Faults) beginFault() {
 	}
 }
 
-// pauseWorkload stops proposals and random membership changes for a while, so that the servers' logs stay equal
-// whatever happens to the network.
+// pauseWorkload stops proposals and random membership changes for a while, so that a follower that is cut off does not
+// fall behind the leader.
 func (f *Faults) pauseWorkload() {
 	f.Coverage[coverage.IdlePeriods]++
 	f.QuietUntil = f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()

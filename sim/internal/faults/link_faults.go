@@ -40,7 +40,8 @@ func (f *Faults) filterMessages() {
 	}
 }
 
-// flapLinks makes one link, or all links of one server, go down and up repeatedly.
+// flapLinks makes the links from one server to one peer, or to all its peers, go down and up repeatedly. With the
+// chance Options.OneWay, the links in the opposite direction are spared.
 func (f *Faults) flapLinks() {
 	f.Coverage[coverage.FlappingLinks]++
 	length := f.FaultLength()
@@ -91,7 +92,7 @@ func (f *Faults) partition() {
 	f.Network.Heal()
 	f.Cuts++
 	oneWay := f.Decisions.Chance(f.Options.OneWay)
-	var side uint64 // the servers on one side of the partition, as a bit for each slot
+	var side uint64 // the servers on one side of the partition, with one bit for each server
 	switch f.Decisions.Draw(4) {
 	case 0: // One server, preferably the leader, is cut off from the rest.
 		s := f.Leader
@@ -135,13 +136,13 @@ func (f *Faults) partition() {
 const (
 	LeaderReceivesNothing = iota        // all links to the leader
 	LeaderSendsNothing                  // all links from the leader
-	followerMissesLeader                // the link to one follower; the higher values below OneWayKinds mean the same
-	OneWayKinds           = 5           // the bound for drawing a random cut
+	followerMissesLeader                // the link to one follower; 3 and 4 mean the same, to make this cut more likely
+	OneWayKinds           = 5           // a randomly chosen cut is a number below this value
 	leaderIsolated        = OneWayKinds // all links to and from the leader; a random cut never has this value
 )
 
-// cutLeaderSoon schedules a random cut of the leader's links within a heartbeat interval. It usually stops the clients
-// first, so that all logs stay equal. A follower that no longer hears the leader is then up to date, and could win an
+// cutLeaderSoon schedules a random cut of the leader's links within a heartbeat interval. It usually pauses the
+// clients' proposals first, so that a follower that no longer hears the leader keeps an up-to-date log and could win an
 // election.
 func (f *Faults) cutLeaderSoon() {
 	if f.Decisions.Draw(4) != 3 {
@@ -151,8 +152,9 @@ func (f *Faults) cutLeaderSoon() {
 	f.schedule(at, eventValue(cutAroundLeader, f.Decisions.Draw(OneWayKinds)))
 }
 
-// cutLeaderLinks cuts the given kind of the leader's links for at least two election timeouts, and heals all other
-// links. It does nothing unless the leader has a follower that it does not need for a quorum.
+// cutLeaderLinks replaces the current partition by cutting the leader's links that kind selects, such as
+// [LeaderSendsNothing]. It schedules the end of the cut for at least two election timeouts later. It does nothing
+// unless there is a leader with at least three voters in its configuration.
 func (f *Faults) cutLeaderLinks(kind uint64) {
 	s := f.Leader
 	other := f.SpareFollower(s)
@@ -182,7 +184,7 @@ func (f *Faults) cutLeaderLinks(kind uint64) {
 	end := f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()
 	f.schedule(end, eventValue(endPartition, f.Cuts))
 	if f.Decisions.Draw(2) == 1 {
-		f.calmUntil = end // Otherwise, the next fault would soon replace this cut.
+		f.calmUntil = end // Otherwise, the next fault could soon replace this cut.
 	}
 }
 

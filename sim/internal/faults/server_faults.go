@@ -6,10 +6,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 )
 
-// loseServer stops a server permanently, provided that the other servers are a quorum of every configuration in use,
-// and that no server lacks entry data. From then on, the damage limits count the lost server as a voter that lacks
-// data. The operator pauses membership changes for a while, because the leader may still consider the lost server
-// alive, and accept a change that depends on that server.
+// loseServer stops a server permanently. It does so only if the other servers are a quorum of every configuration that
+// they use, and no server lacks entry data. Random membership changes then pause for a while, because the leader may
+// still consider the lost server alive, and accept a change that depends on that server.
 func (f *Faults) loseServer() {
 	s := f.victim()
 	if !s.Up || f.DiskLossPending() || f.DamagedServers() > 0 || !f.ConfigurationSettled() {
@@ -31,7 +30,8 @@ func (f *Faults) loseServer() {
 }
 
 // restoreOldDisk rolls a server's disk back to an earlier copy, or lets the server rejoin with an empty disk under its
-// old incarnation. Both count as losing the disk (damage limit 3). Other servers may crash at the same time.
+// old incarnation. It does so only if the cluster can survive the loss of that disk. Other servers may crash at the
+// same time.
 func (f *Faults) restoreOldDisk() {
 	s := f.AnyServer()
 	for range f.Count {
@@ -66,8 +66,8 @@ func (f *Faults) restoreOldDisk() {
 	s.RestartFromDiskCopy(old)
 }
 
-// PowerFailureAfterAnswer sometimes cuts the power right after a command is acknowledged, which loses the command if it
-// was acknowledged before it was durable.
+// PowerFailureAfterAnswer sometimes cuts the power right after a command is acknowledged. If a bug has let the command
+// be acknowledged before it was durable, the power failure can lose the command and so expose the bug.
 func (f *Faults) PowerFailureAfterAnswer() {
 	if f.Healed || !f.Decisions.Chance(f.Options.PowerFailureOnAnswer) {
 		return
@@ -88,8 +88,9 @@ func (f *Faults) crashServer() {
 	s.Crash()
 }
 
-// pauseServer suspends a server for a while, which also stops some clocks. A read may be scheduled for the moment at
-// which the server resumes, because a paused leader does not yet know that it was deposed.
+// pauseServer suspends a server's process for a while. If the server has a clock that does not count suspended time,
+// the clock stops too. Reads may be scheduled for the moment at which the server resumes, because a leader that was
+// deposed during the pause does not know that yet.
 func (f *Faults) pauseServer() {
 	s := f.victim()
 	if !s.Up {
@@ -117,9 +118,9 @@ func (f *Faults) slowServer() {
 	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: EndSlowServer, Server: s.Slot})
 }
 
-// wipeServer wipes a server's disk. As long as the server's old incarnation is a voter, the cluster has permanently
-// lost that voter. Therefore only one disk is wiped at a time, and only if fewer than half of the voters then lack
-// data.
+// wipeServer wipes a server's disk, so that the server returns as a new member (a new incarnation). Until the old
+// member is removed from the configuration, the cluster has one working voter less. Therefore only one disk is wiped at
+// a time, and only if fewer than half of the voters then lack data.
 func (f *Faults) wipeServer() {
 	if !f.ToleratesDiskLoss() {
 		return

@@ -1,8 +1,8 @@
 package faults
 
-// shortenTimeouts restarts the leader's followers with a shorter election timeout. The worst case for a lease is a
-// leader that is partitioned at the same time, because that leader does not learn of the new timeout and continues to
-// serve reads.
+// shortenTimeouts restarts the running servers other than the leader with a shorter election timeout. It usually also
+// cuts the leader off, which is the worst case for a lease, because the leader does not learn of the new timeout and
+// continues to serve reads.
 func (f *Faults) shortenTimeouts() {
 	leader := f.Leader
 	if leader == nil {

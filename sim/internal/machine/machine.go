@@ -30,7 +30,7 @@ const RecentMax = 64
 // A response is the result of one entry's command.
 type response struct {
 	Index    raft.Index
-	State    uint64 // the result of Machine.Result after the command
+	State    uint64 // the state's hash after the command, from Machine.Result
 	Length   int
 	Response [1 + register.ResponseBytes]byte
 }
@@ -55,8 +55,8 @@ func (m *Machine) Format(capacity uint8) {
 	m.sessions.Format(&memory, &m.Registers)
 }
 
-// Apply applies the next committed entry. The entry's data consists of a length byte, a command of that length, and
-// padding.
+// Apply applies the next committed entry. If the entry is a command, its data consists of a length byte, the command
+// itself, and padding.
 func (m *Machine) Apply(e *raft.Entry) {
 	m.Index = e.Index
 	m.Hash = runhash.Mix(m.Hash, uint64(e.Index)<<8|uint64(e.Kind))
@@ -98,14 +98,15 @@ func (m *Machine) Read(at uint8) uint64 {
 	return value
 }
 
-// Result returns a hash of the whole state.
+// Result returns a hash of the applied entries, their responses and the last index, which identifies the state.
 func (m *Machine) Result() uint64 { return runhash.Mix(m.Hash, uint64(m.Index)) }
 
 // imageHeader is the size of a snapshot's header: the index (8 bytes), the hash (8) and the length of the state (4).
 const imageHeader = 20
 
-// SnapshotBytesMax is the size of the largest snapshot without padding. The session table and the registers each have a
-// frame. The table also has 12 bytes of its own, and 28 bytes and a response for each session.
+// SnapshotBytesMax is the size of the largest snapshot without padding. The session table and the registers each add
+// statemachine.FrameBytes to their contents. The table's contents are 12 bytes, plus 28 bytes and a response for each
+// session.
 const SnapshotBytesMax = imageHeader + 2*statemachine.FrameBytes + 12 + 8*register.Registers +
 	options.SessionsMax*(28+1+register.ResponseBytes)
 

@@ -1,5 +1,5 @@
 // Package membership counts quorums and lists members. It does not use the core's code for quorums, so that a bug in
-// that code can't hide from the checks.
+// that code can't hide from the checks. A "slot" is an index into Configuration.Members.
 package membership
 
 import (

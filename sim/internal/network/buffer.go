@@ -5,14 +5,16 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// TicketShift is the position of the ticket in the value of a Deliver event. The lower bits hold the packet's handle.
+// TicketShift is the bit position of a message's ticket, which identifies its place in a [Buffer], in the value of a
+// Deliver event. The lower bits hold the packet's handle.
 const TicketShift = 32
 
 // A Buffer limits the number of messages in flight on a link, each of which occupies one place. When the buffer is
 // full, a new message evicts a random message.
 //
-// The evicted message's Deliver event stays in the queue, so each event carries a ticket, which names a place and that
-// place's generation. A ticket with an old generation shows that its message was evicted.
+// The evicted message's Deliver event stays in the event queue. Each such event therefore carries a ticket, which holds
+// the message's place and that place's generation (how often the place has been taken). If the generation has changed
+// by the time of the delivery, the message was evicted.
 type Buffer struct {
 	taken       uint32                          // has a bit for each place that is in use
 	generations [options.LinkCapacityMax]uint16 // counts how often each place was taken

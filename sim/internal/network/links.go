@@ -16,8 +16,8 @@ func (f *Flapping) Down(now uint64) bool {
 // A Filter drops or holds back the messages of some kinds between some servers, until the time Until.
 type Filter struct {
 	Kinds uint32 // a bit for each affected raft.MessageKind
-	From  uint32 // a bit for the slot of each affected sender
-	To    uint32 // a bit for the slot of each affected receiver
+	From  uint32 // a bit for each affected sender, by the server's index
+	To    uint32 // a bit for each affected receiver, by the server's index
 	Until uint64
 	Hold  bool // holds the messages back instead of dropping them
 }

@@ -4,24 +4,24 @@ package network
 
 import "github.com/driftless-raft/driftless/sim/internal/options"
 
-// InFlightMax is the number of messages in flight that counts as a message storm.
+// InFlightMax is the number of messages in flight beyond which a run fails, because the nodes are flooding the network.
 const InFlightMax = 5000
 
-// HeldMax is the number of messages in flight beyond which a filter holds back no more messages.
+// HeldMax is the number of messages in flight beyond which a [Filter] drops messages instead of holding them back.
 const HeldMax = 500
 
 // A Link carries messages from one server to another, in one direction.
 type Link struct {
 	Cut          bool
 	StalledUntil uint64 // newly sent messages do not arrive before this time
-	Latest       uint64 // with Options.InOrder, the arrival time of the message that was sent last
+	Latest       uint64 // the arrival time of the last message; kept only with Options.InOrder or Options.Degradation
 	Flapping     Flapping
 	Buffer       Buffer
 }
 
 // A Network is the links between all servers and the messages in flight.
 type Network struct {
-	Links   [options.ServersMax][options.ServersMax]Link // indexed by the slots of the sender and the receiver
+	Links   [options.ServersMax][options.ServersMax]Link // indexed by the sender and then by the receiver
 	Packets packets
 	Filter  Filter
 }

@@ -10,8 +10,8 @@ import (
 // seed enables a random subset of the faults (swarm testing), so that rare combinations occur, and frequent faults
 // don't hide the effects of the others.
 //
-// Adding, removing or reordering a draw changes the run of every seed. A new option therefore gets its own random
-// source, whose seed is the run's seed mixed with an arbitrary constant.
+// Adding, removing or reordering a random draw changes the options of existing seeds. Give a new option its own random
+// source instead, and seed that source with the run's seed mixed with an arbitrary constant.
 func FromSeed(seed uint64, nodes int) Options {
 	o := WithoutSevereFaults(seed, nodes)
 	o.chooseSevereFaults(seed, nodes)
@@ -22,8 +22,9 @@ func FromSeed(seed uint64, nodes int) Options {
 	return o
 }
 
-// chooseSlowness gives most seeds the settings with which servers and boards cope with slow disks and links. These
-// settings are optional for applications, so a quarter of the seeds run without them.
+// chooseSlowness sets StallTimeout, and sometimes ChunksInFlight, with which a node copes with slow disks and links,
+// and enables Degradation to test them. Applications need not use these settings, so a quarter of the seeds run without
+// them.
 func (o *Options) chooseSlowness(seed uint64) {
 	random := decisions.Random(runhash.Mix(seed, 0x736c6f77))
 	if random.Draw(4) == 0 {
@@ -36,8 +37,8 @@ func (o *Options) chooseSlowness(seed uint64) {
 	}
 }
 
-// chooseHints makes two thirds of the seeds treat a leader's silence as a hint that the leader is gone. A quarter of
-// the seeds also get explicit hints, both true and false.
+// chooseHints makes two thirds of the seeds treat a leader's silence as a hint that the leader is gone. In a quarter of
+// the seeds, servers also get hints when a peer crashes, and in most of these seeds they get false hints too.
 func (o *Options) chooseHints(seed uint64) {
 	silence := decisions.Random(runhash.Mix(seed, 0x6d757465))
 	o.HintAtSilence = silence.Draw(3) != 0
@@ -63,7 +64,8 @@ func (o *Options) chooseShorterTimeouts(seed uint64) {
 	}
 }
 
-// fitCapacities limits the options to the core's fixed capacities, which are smaller when the core is built for boards.
+// fitCapacities limits the options to the fixed capacities of the simulator and the core. The core's capacities are
+// smaller when it is built for microcontrollers.
 func (o *Options) fitCapacities() {
 	o.Spares = min(o.Spares, ServersMax-o.Nodes)
 	o.BatchMax = min(o.BatchMax, raft.MaxBatch)
@@ -73,8 +75,8 @@ func (o *Options) fitCapacities() {
 	}
 }
 
-// WithoutSevereFaults returns a seed's basic options, to which [FromSeed] adds severe faults, slowness, hints and
-// shorter timeouts.
+// WithoutSevereFaults returns a seed's basic options. [FromSeed] adds the options for severe faults, slow servers,
+// hints that a peer is gone, and shortened election timeouts.
 func WithoutSevereFaults(seed uint64, nodes int) Options {
 	random := decisions.Random(runhash.Mix(seed, 0x6f7074696f6e73))
 	o := Options{CheckHistories: true, ScanStores: true}
@@ -94,7 +96,7 @@ func WithoutSevereFaults(seed uint64, nodes int) Options {
 	o.chooseLogStore(&random)
 	o.choosePowerFailures(&random)
 	if o.Store == BlockStore && random.Draw(2) == 1 {
-		o.Store = FlashStore // It keeps the sizes and faults that were chosen for the BlockStore.
+		o.Store = FlashStore // The sizes and faults that were chosen for the BlockStore still apply.
 	}
 	return o
 }
@@ -106,8 +108,8 @@ func (o *Options) chooseSizes(random *decisions.Source) {
 	o.ChunkBytes = uint32(pick(random, 64, 256, 1024))
 	o.LeaseReads = random.Draw(3) != 0
 	o.StoreEntries = uint32(pick(random, 96, 192, 1024))
-	// Uncommitted entries can't be compacted, so the store must have room for all of them, in whatever order their
-	// messages arrive.
+	// Uncommitted entries can't be compacted, so the store must have room for MaxUncommitted bytes, plus a margin of
+	// several messages.
 	o.StoreBytes = max(o.StoreEntries*uint32(pick(random, 64, 256)), o.MaxUncommitted+6*o.MaxMessageBytes)
 	o.StoreBytes -= o.StoreBytes % StoreBlocks
 	o.Reserve = ReserveMin
@@ -207,8 +209,8 @@ func (o *Options) useLogStore(random *decisions.Source) {
 	o.UnsurvivableDamage = random.Draw(16) == 15
 }
 
-// chooseClocks chooses the clock errors. With lease reads, most seeds stay within the configured
-// bound.
+// chooseClocks chooses how the clocks drift, jump and stop. In most seeds that use lease reads, the clocks stay within
+// the configured bound on drift, so that those reads can be checked for linearizability.
 func (o *Options) chooseClocks(random *decisions.Source) {
 	o.ClockErrorPPM = uint32(pick(random, 0, 200, 10_000, 200_000))
 	if o.ClockErrorPPM > 0 {

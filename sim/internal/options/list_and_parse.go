@@ -11,7 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Listed returns the kind of store and all options that are not zero, under the released names that recordings use.
+// Listed returns the kind of store and all options that are not zero, under the names that package sim and recordings
+// use.
 func (o *Options) Listed() []trace.Option {
 	var list []trace.Option
 	value := reflect.ValueOf(o).Elem()
@@ -66,8 +67,8 @@ func set(field reflect.Value, text string) bool {
 	}
 }
 
-// check refuses options with which a run would exhaust the memory or never end, because options from a file can have
-// any value. Other invalid options are detected when the run begins.
+// check refuses extreme values with which a run could exhaust the memory or never end. It is needed because options
+// from a file can have any value. It does not check that the nodes will accept their settings.
 func (o *Options) check() error {
 	const longest = 1 << 50 // 13 days in nanoseconds, so that a sum of several durations can't overflow
 	for _, limit := range [...]struct {

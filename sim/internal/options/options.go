@@ -7,8 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// ClocksWithinBound reports whether all clocks stay within the bound on drift that leases rely on. Otherwise, a lease
-// read guarantees no more than a stale read does (§6.4.1).
+// ClocksWithinBound reports whether neither ClockExcessPPM nor ClockJumps makes clocks exceed the bound on drift that
+// leases rely on. If either does, a lease read guarantees no more than a stale read does (§6.4.1). ClockSlewPPM is
+// ignored, because lease reads must still be linearizable with that option.
 func (o *Options) ClocksWithinBound() bool { return o.ClockExcessPPM == 0 && o.ClockJumps == 0 }
 
 // A StoreKind is a kind of log storage that the nodes of a run can use.
@@ -22,7 +23,7 @@ const (
 	QueueStore
 	// LogStore is the servers' write-ahead log, storage/wal, on a simulated disk.
 	LogStore
-	// FlashStore is the boards' log, storage/nor, on simulated flash.
+	// FlashStore is the log for microcontrollers, storage/nor, on simulated flash.
 	FlashStore
 	storeKinds
 )
@@ -42,8 +43,8 @@ func (k StoreKind) String() string {
 	return "unknown store"
 }
 
-// Options configure a run. Times are in nanoseconds, and chances are in parts per million. A chance, a weight or a time
-// of zero disables its feature.
+// Options configure a run. Times are in nanoseconds, and chances are in parts per million. A weight is the relative
+// frequency of one alternative in a random choice. A chance or a weight of zero disables its feature.
 //
 // Some options have another name in package sim, in recordings and in JSON: package internal/simnames lists those
 // names. After adding an option, run go generate.
@@ -56,14 +57,13 @@ type Options struct {
 	Spec           bool // checks that every step is allowed by the specification in package spec
 	Lemmas         bool // with Spec, also evaluates the lemmas of the specification's proof
 	CheckHistories bool // checks that the clients' histories are linearizable
-	ScanStores     bool // reads and checks the contents of all stores after one event in a hundred
-	CollectStates  bool // collects the abstract states that the run reaches, for sim.StateCoverage
+	ScanStores     bool // reads and checks the stores' contents after about one simulated event in a hundred
+	CollectStates  bool // samples summaries of the cluster's state during the run, for sim.StateCoverage
 
 	// BlackBoxOnly checks only what users can see: responses, the state machines' contents, and progress. The run
 	// continues if an internal invariant is violated.
 	BlackBoxOnly bool
-	// Interactive marks a run of sim.InteractiveRun. Before every event, a recorded decision says whether the player
-	// acts first or ends the run.
+	// Interactive marks a run of sim.InteractiveRun, in which a user intervenes by hand, for example to crash a server.
 	Interactive bool
 
 	// Most of these options become the fields of [raft.Settings] that have the same names.
@@ -80,14 +80,14 @@ type Options struct {
 	StoreEntries  uint32 // the number of entries that a store can hold
 	StoreBytes    uint32 // the bytes of entry data that a store can hold
 	Reserve       uint32 // the part of StoreEntries that is kept for no-ops and for leaving a joint configuration
-	SnapshotBytes uint32 // snapshots are padded to this size, so that a transfer takes several chunks
+	SnapshotBytes uint32 // the built-in state machine pads snapshots to this size, so that a transfer takes several chunks
 	LogCacheBytes uint32 // how many bytes of durable entries a LogStore keeps in memory
 
 	// These options describe the servers' clocks. Drift is in parts per million.
 	ClockErrorPPM  uint32 // the bound on drift that nodes are configured with
-	ClockExcessPPM uint32 // the actual drift beyond ClockErrorPPM; lease reads are then checked as stale reads
-	// ClockSlewPPM, if not 0, is the actual drift, whatever bound the nodes are configured with. ClockDrifts then
-	// isolates the leader, and lease reads must still be linearizable.
+	ClockExcessPPM uint32 // the drift allowed beyond ClockErrorPPM; if not 0, lease reads are checked as stale reads
+	// ClockSlewPPM, if not 0, replaces ClockErrorPPM as the limit of the clocks' actual drift, but the nodes are not
+	// told. Lease reads must still be linearizable.
 	ClockSlewPPM      uint32
 	ClocksStopInPause uint32 // the chance that a server has a clock that stops while the server is paused
 
@@ -95,8 +95,8 @@ type Options struct {
 	Loss        uint32 // the chance that a message is lost
 	Duplication uint32 // the chance that a message is duplicated
 	Corruption  uint32 // the chance that a message is corrupted, and therefore dropped by the checksum
-	// UndetectedCorruption is the chance that a corrupted message passes the checksum. The message goes to a throwaway
-	// copy of the node, which must not panic.
+	// UndetectedCorruption is the chance that the delivery of a message also tests corruption that the checksum misses:
+	// a corrupted copy of the message goes to a throwaway copy of the node, which must not panic.
 	UndetectedCorruption uint32
 	LinkCapacity         uint8  // the limit on a link's messages in flight; a further message evicts a random message
 	LinkBandwidth        uint32 // in bytes per millisecond; 0 means that a message's size does not affect its delay
@@ -106,7 +106,7 @@ type Options struct {
 	InOrder              bool   // makes each link deliver messages in the order in which they were sent
 	ApplyDelay           uint64 // the longest time between committing an entry and applying it
 	DiskDelayMin         uint64 // the shortest duration of a QueueStore's write or a LogStore's sync
-	DiskDelayMax         uint64 // the longest duration of a QueueStore's write or a LogStore's sync
+	DiskDelayMax         uint64 // the longest ordinary duration of a QueueStore's write or a LogStore's sync
 
 	// About once per FaultEvery, a random fault begins. Unless a comment says otherwise, each option in this group is
 	// the weight of a fault in that random choice.
@@ -125,9 +125,9 @@ type Options struct {
 	Pauses            uint32 // a server's process is suspended
 	SlowNodes         uint32 // all messages to a server take longer
 	ClockDrifts       uint32 // clocks change their rates
-	ClockJumps        uint32 // clocks jump ahead; lease reads are then checked as stale reads
+	ClockJumps        uint32 // clocks jump ahead; if not 0, lease reads are checked as stale reads
 	DiskFailures      uint32 // a QueueStore reports a failure
-	HungDisks         uint32 // no write to a disk becomes durable for a while
+	HungDisks         uint32 // a disk completes no new writes for a while
 	Wipes             uint32 // a server comes back with an empty disk
 	EntryCorruptions  uint32 // the data of a stored entry is corrupted
 	IdlePeriods       uint32 // clients propose nothing for a while
@@ -135,15 +135,15 @@ type Options struct {
 	PermanentFailures uint32 // a server stops and never comes back
 	HealQuorumOnly    uint32 // the chance that only a quorum is healed after FaultPhase, while the other servers stay broken
 
-	// These options describe disk faults, mostly those of a LogStore (docs/internals/simulator.md). Numbers are
-	// weights, as in the previous group.
+	// These options describe disk faults, mostly faults of a LogStore (docs/internals/simulator.md). Unless a comment
+	// says otherwise, each number is the weight of a fault in the random choice that is made about once per FaultEvery.
 	FailedSyncs       uint32 // a sync returns an error
 	FailedWrites      uint32 // a write or another file operation returns an error
 	FullDisks         uint32 // a disk runs out of space for a while
 	SlowDisks         uint32 // all operations of a disk take longer for a while
 	MisdirectedWrites uint32 // a sector is written to the wrong place, or not at all
-	// LoseAllButOneCopy lets a server lose an entry's data although only one other server has a copy. These two
-	// servers may then be the only quorum that is healed.
+	// LoseAllButOneCopy lets a fault destroy a committed entry's data on one server when only one other server has an
+	// intact copy. Normally, two other servers must have intact copies.
 	LoseAllButOneCopy   bool
 	TransientCorruption uint32 // not a weight: if it is not 0, some EntryCorruptions affect only a single read
 	MetadataCorruptions uint32 // a header, a snapshot, the identity file or unused space is corrupted
@@ -161,7 +161,7 @@ type Options struct {
 	FaultOnEvent         uint32 // a fault follows an election, a leadership transfer or a membership change
 	PowerFailureOnAnswer uint32 // the power fails right after a command is acknowledged
 
-	// These options describe the clients and the operator.
+	// These options describe the clients, and the simulated operator who administers the cluster.
 	Clients             uint8  // the number of clients
 	Sessions            uint8  // the capacity of the state machine's session table
 	RequestTimeout      uint64 // how long a client waits for a response before it retries
@@ -192,14 +192,14 @@ type Options struct {
 	HintOnCrash         uint32 // the chance that a server gets a hint when a peer's process ends
 	FalseHints          uint32 // the weight of the fault in which servers get hints about a peer that may be running
 	StartsWithoutLeases uint32 // the chance that a server starts without LeaseReads
-	HintAtSilence       bool   // makes drivers treat a leader's silence as a hint, as real servers and boards do
+	HintAtSilence       bool   // makes drivers treat a leader's silence as a hint, as packages server and embedded do
 
 	// ShorterTimeouts is the weight of the fault in which followers restart with ElectionTimeout. If it is not 0, all
 	// servers begin with twice that timeout, regardless of UnequalTimeouts.
 	ShorterTimeouts uint32
 }
 
-// String lists the options that are not zero, under their released names.
+// String lists the kind of store and the options that are not zero, under the names that package sim exports.
 func (o Options) String() string {
 	var words []string
 	for _, option := range o.Listed() {

@@ -21,10 +21,10 @@ func Internal(released *Released) *Options {
 	return o
 }
 
-// String lists the options that are not zero, as NAME=VALUE pairs that are separated by spaces.
+// String lists the kind of store and the options that are not zero, as NAME=VALUE pairs that are separated by spaces.
 func (r Released) String() string { return Internal(&r).String() }
 
-// Listed is like [Options.Listed].
+// Listed returns the names and values of the kind of store and of the options that are not zero.
 func (r *Released) Listed() []trace.Option { return Internal(r).Listed() }
 
 // copyFields copies between two structs whose fields differ only in their names.

@@ -5,7 +5,7 @@ package options
 func ForScenarios(store StoreKind) Options {
 	return Options{
 		Store:           store,
-		Sessions:        1, // unused, because the scenarios bring their own state machine
+		Sessions:        1, // the minimum, because the scenarios bring their own state machine
 		ElectionTimeout: 512 * Millisecond, Heartbeat: 100 * Millisecond, StallTimeout: 20 * 512 * Millisecond,
 		MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommitted: 8192, ChunkBytes: 128, LeaseReads: true,
 		StoreEntries: 1024, StoreBytes: 65536, Reserve: 16 + 1024/StoreBlocks, SnapshotBytes: 4096,

@@ -6,8 +6,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// chooseSevereFaults adds rare, severe faults to about a quarter of the seeds. It draws from its own random source, so
-// that it does not affect the other seeds. The size of the cluster may change only if nodes is 0.
+// chooseSevereFaults gives up to a quarter of the seeds severe faults or unusual settings, such as permanent failures,
+// rolled-back disks or a one-server cluster. It draws from its own random source, so that the other seeds are not
+// affected. It changes the size of the cluster only if nodes is 0, which means that the caller has asked for no size.
 func (o *Options) chooseSevereFaults(seed uint64, nodes int) {
 	random := decisions.Random(runhash.Mix(seed, 0x6469736173746572))
 	if random.Draw(4) != 3 {

@@ -14,7 +14,7 @@ import (
 type call struct {
 	cluster  *scenarioCluster
 	server   *cluster.Server
-	boot     uint32 // the server's boot number when the request was made
+	boot     uint32 // the server's Boot counter when the request was made, which changes if the server crashes
 	request  contract.Request
 	proposal workload.Proposal
 	query    workload.Query

@@ -17,7 +17,8 @@ import (
 )
 
 // A Runner runs the scenarios of the conformance suite on the real core and driver, on simulated servers that have only
-// the faults that a scenario injects. All invariants are checked at every event, and a violation ends the scenario.
+// the faults that a scenario injects. The simulator also checks Raft's invariants at each step, and a violation ends
+// the scenario unless Blind is set.
 type Runner struct {
 	Store options.StoreKind
 	Seed  uint64 // determines all delays, the election timeouts, and what a crash leaves on a disk
@@ -64,7 +65,8 @@ type scenarioCluster struct {
 	open         []*call         // the calls that still wait for their replies
 }
 
-// attempt calls do, and turns a panic into a failure of the run, or into a crash if the panic comes from a crash point.
+// attempt calls do, and recovers from a panic. A panic that stands for an injected crash crashes the server, and any
+// other panic fails the run.
 func (c *scenarioCluster) attempt(do func()) {
 	defer c.ignoreIfBlind()
 	defer c.simulation.RecoverPanic()
@@ -110,7 +112,9 @@ func (c *scenarioCluster) nanoseconds(length contract.Span) uint64 {
 // server returns the server with the given number. Servers are numbered from 1.
 func (c *scenarioCluster) server(number int) *cluster.Server { return c.simulation.Servers[number-1] }
 
-// act calls do for a server. It returns an error instead if the server's state, up or down, differs from up.
+// act calls do for the server with the given number, and returns any violated invariant as an error. up says whether
+// the server must be running or must be down. If the server is not in that state, act returns an error without calling
+// do.
 func (c *scenarioCluster) act(number int, up bool, do func(*cluster.Server)) error {
 	s := c.server(number)
 	if s.Up != up {

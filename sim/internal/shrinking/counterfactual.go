@@ -13,8 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Counterfactual is a rerun of a shrunk failure with one change. If the rerun violates no invariant, the changed step
-// was necessary for the failure.
+// A Counterfactual is a rerun of a shrunk failure with one change: an action is omitted, or a lost message is
+// delivered. If the rerun violates no invariant, the failure depends on that action or on that loss.
 type Counterfactual struct {
 	Step    uint64         // the step that is changed
 	What    string         // a description of the change
@@ -45,8 +45,8 @@ func Reopen(t *trace.Tape) (*ShrunkFailure, error) {
 	return s, nil
 }
 
-// Counterfactuals reruns the failure once without each action, and once for each lost message with that message
-// delivered. It stops early if the context ends.
+// Counterfactuals reruns the failure many times, with one change each time. A rerun either omits one action of a kind
+// that omission can describe, or delivers one lost message. Counterfactuals stops early if the context ends.
 func (s *ShrunkFailure) Counterfactuals(ctx context.Context) []Counterfactual {
 	var sim simulation.Simulation
 	var all []Counterfactual
@@ -80,8 +80,8 @@ func (s *ShrunkFailure) Counterfactuals(ctx context.Context) []Counterfactual {
 	return all
 }
 
-// omission describes in words what it means to omit an action. It returns "" if omitting the action would explain
-// nothing.
+// omission describes in words what it means to omit an action. It returns "" for the kinds of actions that
+// Counterfactuals does not try to omit.
 func omission(a *trace.Action) string {
 	switch a.Kind {
 	case events.Names[events.Deliver]:
@@ -104,8 +104,8 @@ func omission(a *trace.Action) string {
 	return ""
 }
 
-// lost returns the send events of the messages that never arrived. It leaves out the messages of the last step, because
-// they can't affect the failure any more.
+// lost returns the send events of the messages that never arrived. It leaves out the messages that were sent during
+// bootstrap, and the messages of the last step, which come too late to affect the failure.
 func (s *ShrunkFailure) lost() []trace.Event {
 	var sent []trace.Event
 	var sim simulation.Simulation
@@ -121,9 +121,10 @@ func (s *ShrunkFailure) lost() []trace.Event {
 	return sent
 }
 
-// Nearest returns the recording of the counterfactual that is closest to the failure and violates no invariant, or nil
-// if there is none. It prefers a counterfactual that delivers a lost message, because omitting an action also removes
-// the action's consequences. Among equals, it prefers the latest change.
+// Nearest returns the recording of a counterfactual that violates no invariant, for comparison with the failure, or nil
+// if there is none. It ignores changes to the last step. It prefers a counterfactual that delivers a lost message,
+// because omitting an action also removes the action's consequences. Among the remaining candidates, it chooses the
+// latest change.
 func (s *ShrunkFailure) Nearest(all []Counterfactual) *trace.Tape {
 	holds := slices.DeleteFunc(slices.Clone(all), func(c Counterfactual) bool { return c.Rule != "" || c.Step == uint64(s.Steps) })
 	if len(holds) == 0 {

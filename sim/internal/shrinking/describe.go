@@ -9,10 +9,12 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// storyMax is the largest number of lines in a story. A longer story has its middle left out.
+// storyMax is the largest number of steps that the description of a failure shows. A longer description has its middle
+// left out.
 const storyMax = 48
 
-// A storyWriter turns a trace into a story, which has a line of text for each significant step.
+// A storyWriter turns a trace into a story: a description of the failure with a line of text for each step that
+// [trace.Describer] finds worth telling.
 type storyWriter struct {
 	describer trace.Describer
 	lines     []storyLine // in the order of their steps
@@ -51,8 +53,9 @@ func (w *storyWriter) add(e *trace.Event) {
 	}
 }
 
-// mentionSend gives a line to the step that sent a significant message, unless that step already has a line. The
-// describer skips routine messages, but even a reply to a heartbeat can cause a commit.
+// mentionSend is called for a message whose delivery appears in the story. It adds a line for the step that sent the
+// message, unless that step already has a line. The describer skips the sending of routine messages, but even a reply
+// to a heartbeat can cause a commit.
 func (w *storyWriter) mentionSend(m *trace.Message) {
 	step, known := w.sentIn[m.ID]
 	if !known {
@@ -65,7 +68,7 @@ func (w *storyWriter) mentionSend(m *trace.Message) {
 	}
 }
 
-// story returns the lines and the verdict as text.
+// story returns the story's lines, followed by the violated invariant, as text.
 func (w *storyWriter) story() string {
 	var lines []string
 	for _, line := range w.lines {

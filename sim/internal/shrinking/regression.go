@@ -52,8 +52,8 @@ func camel(rule string) string {
 	return b.String()
 }
 
-// optionsLiteral formats the options that are not zero as the fields of a Go literal. The fields have their released
-// names, so a comment adds the clear name where the two differ.
+// optionsLiteral formats the options that are not zero as the fields of a Go literal. The fields have the names that
+// package sim exports. Where package options uses another name, a comment in the literal adds that name.
 func optionsLiteral(o *options.Released) string {
 	var b strings.Builder
 	value := reflect.ValueOf(o).Elem()

@@ -1,4 +1,6 @@
-// Package shrinking reduces a failed run to the few events that the failure needs, and explains what is left.
+// Package shrinking reduces a failed run to the few actions that the failure needs, and explains what is left. An
+// action is one recorded event of the simulation, such as the delivery of a message, with the random choices that it
+// made.
 package shrinking
 
 import (
@@ -20,21 +22,20 @@ import (
 type ShrunkFailure struct {
 	Seed    uint64
 	Options options.Released
-	// Actions lists every event since bootstrap. It is empty if only the whole run reproduces the
-	// failure.
+	// Actions lists the events of the shrunk run. It is empty if only the whole run reproduces the failure.
 	Actions []trace.Action
 	Failure rules.Failure
 	Hash    uint64 // the hash of all events of the shrunk run
 	Steps   int    // the number of actions after bootstrap
-	Replays int    // the number of runs that shrinking took
+	Replays int    // the number of lists of actions that shrinking tried
 	Story   string // describes what happens, step by step, and why that violates the invariant
 
 	full trace.Tape // the recording of the whole run
 }
 
-// Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
-// has passed or the context ends. It returns an error if the seed does not fail again in exactly
-// the same way, which means that the run is nondeterministic.
+// Shrink reruns a failed seed and removes the actions that the failure does not need, until it makes no more progress,
+// limit has passed or the context ends. It returns an error for an interactive run, and if the seed does not fail again
+// in exactly the same way, which means that the run is nondeterministic.
 func Shrink(ctx context.Context, failed *simulation.Result, limit time.Duration) (*ShrunkFailure, error) {
 	if failed.Options.Played {
 		return nil, errors.New("it was played by hand, and the seed does not determine the moves")
@@ -107,7 +108,8 @@ type shrinker struct {
 	context     context.Context
 }
 
-// try performs a list of actions. If the run fails in the same way, try makes it the current failure and returns true.
+// try performs a list of actions. If the run fails in the same way as before, try keeps that run as the simplest
+// failure so far, and returns true.
 func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	if s.context.Err() != nil {
 		return false
@@ -127,9 +129,10 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	return true
 }
 
-// findInitial finds a first list of actions that reproduces the failure, and reports whether it succeeded. It tries all
-// recorded actions first. If that fails, it tries the actions up to the end of the faults, followed by a single heal
-// action that makes the choices in healChoices.
+// findInitial finds a first list of actions that reproduces the failure, and reports whether it succeeded. It first
+// tries all recorded actions, if necessary with a check of the clients' histories or with scans of the stores. It then
+// tries only the actions of the fault phase, followed by a HealAction, which ends the faults and lets the simulation
+// run on by itself. healChoices are the random choices for that action.
 func (s *shrinker) findInitial(actions []trace.Action, healChoices []uint64) bool {
 	o := *options.Internal(&s.Options)
 	o.ScanStores = false
@@ -166,8 +169,8 @@ func (s *shrinker) shrink() {
 	}
 }
 
-// weight returns the measure that shrinking minimizes. The number of actions counts most, then the number of choices,
-// and then the number of times and choices that are not zero.
+// weight returns the measure that shrinking minimizes. Each action adds 1000, each random choice adds 10, and each
+// choice or time that is not zero adds 1.
 func (s *shrinker) weight() int {
 	weight := 1000 * len(s.Actions)
 	for i := range s.Actions {
@@ -249,8 +252,8 @@ func (s *shrinker) dropWithDependents() {
 	}
 }
 
-// withoutDependents returns the actions without the action at index removed, and without its dependents up to the given
-// depth.
+// withoutDependents returns a copy of the actions that lacks the action with the index removed. The copy also lacks the
+// deliveries that the removed action caused through chains of at most depth messages.
 func (s *shrinker) withoutDependents(removed, depth int) []trace.Action {
 	// distance is 1 for the removed action, one more for each message in the chain to a dependent, and 0 for all other
 	// actions.
@@ -319,7 +322,8 @@ func clearTime(a *trace.Action) bool {
 	return changes
 }
 
-// clearChoices makes an action draw only zeros, and reports whether that changed the action.
+// clearChoices removes an action's random choices, so that its replay gets zero for every choice. It reports whether
+// that changed the action.
 func clearChoices(a *trace.Action) bool {
 	changes := len(a.Choices) > 0
 	a.Choices = nil
@@ -343,8 +347,8 @@ func (s *shrinker) simplify(change func(*trace.Action) bool) {
 	}
 }
 
-// simplifyChoices tries to replace each single choice with zero, which means no fault or the shortest delay. It removes
-// an action's last choice instead, because a missing choice counts as zero.
+// simplifyChoices tries to replace each random choice with zero, which by convention is the most harmless choice, such
+// as no fault. It tries to remove an action's last choice altogether, because a missing choice counts as zero.
 func (s *shrinker) simplifyChoices() {
 	for i := 0; i < len(s.Actions); i++ {
 		for at := len(s.Actions[min(i, len(s.Actions)-1)].Choices) - 1; at >= 0 && i < len(s.Actions); at-- {

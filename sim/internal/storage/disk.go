@@ -1,5 +1,5 @@
-// Package storage provides the disks of simulated servers. A disk runs one of the real log stores on a simulated device
-// that loses, damages and delays writes.
+// Package storage provides the disks of simulated servers. A disk runs one of the real log stores, either in memory or
+// on a simulated device, and loses, damages and delays its writes.
 //
 // The "body" of an entry is its data, as opposed to its index and term. The numbered "damage limits" are those of the
 // section "Survivable damage" in docs/internals/simulator.md.
@@ -36,7 +36,7 @@ type Disk struct {
 	PendingEntries fifo.Queue[referencelog.Entry] // the entries of the pending writes
 	Number         uint64                         // the number of the last durable write
 	LostBodies     []raft.Index                   // the entries whose bodies are lost, in ascending order
-	Acknowledged   raft.Index                     // the highest index that the server has acknowledged to a leader
+	Acknowledged   raft.Index                     // the highest index that the server has acknowledged to a leader and not truncated since
 	Unrecoverable  bool                           // irreplaceable data is damaged, so a restart will refuse the store
 }
 
@@ -48,7 +48,7 @@ type Host interface {
 	Persisted(*Disk, *referencelog.Write)
 	// Crashed is called after a crash has discarded the writes that were not durable.
 	Crashed(*Disk)
-	// MayDamage reports whether all disks are intact, and the cluster can survive damage to one of them.
+	// MayDamage reports whether no disk has lost an entry's data, and the cluster can survive such a loss on one disk.
 	MayDamage() bool
 	// MayLoseDisk reports whether the cluster can survive the loss of any single disk.
 	MayLoseDisk() bool
@@ -92,7 +92,7 @@ func (d *Disk) Format(o *options.Options) {
 	d.resetReference()
 }
 
-// resetReference resets the reference logs to an empty store.
+// resetReference resets WrittenLog, DurableLog and the records of pending writes and damage to match an empty store.
 func (d *Disk) resetReference() {
 	d.WrittenLog.Reset()
 	d.DurableLog.Reset()
@@ -145,7 +145,9 @@ func (d *Disk) Crash() {
 	d.Host.Crashed(d)
 }
 
-// EndFaults ends the disk's faults and scrubs it, so that the store knows of all damage.
+// EndFaults makes the disk stop hanging, being slow, being full and failing operations. Corrupt data stays corrupt. If
+// the store is a write-ahead log and its server is up, EndFaults also reads the entries whose data is corrupt, so that
+// the log notices that damage.
 func (d *Disk) EndFaults() {
 	d.HungUntil = 0
 	if d.Wal != nil {
@@ -172,8 +174,8 @@ func (d *Disk) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot
 	return d.Blocks.TakeSnapshot(index, state, taken)
 }
 
-// Write implements [raft.Storage]. The server may crash before any write. With flash, it may also crash during the
-// write.
+// Write implements [raft.Storage]. An injected crash can stop the server just before the write or, with flash, in the
+// middle of the write.
 func (d *Disk) Write(w *raft.Write) {
 	cut := d.Flash != nil && d.Owner.CrashAfter == 0 && d.Flash.cut()
 	if !cut {
@@ -227,7 +229,7 @@ func (d *Disk) advance() {
 	}
 }
 
-// Drain completes all writes at once, such as those that a new store needs to start.
+// Drain completes the pending writes without any simulated delay. It is used, for example, to initialize a new store.
 func (d *Disk) Drain() {
 	switch {
 	case d.Wal != nil:
@@ -254,13 +256,13 @@ func (d *Disk) Complete(number uint64) bool {
 	return wake || d.Number > before
 }
 
-// Flush does the work that real servers and boards do after each call of the driver: a write-ahead log submits its
-// buffered writes, and a flash log erases sectors ahead of need.
+// Flush does the store's housekeeping after a call of the driver, as a real application would: a write-ahead log
+// submits its buffered writes, and a flash log sometimes erases a sector for later use.
 func (d *Disk) Flush() {
 	if d.Wal != nil {
 		d.Wal.Log.Flush()
 	}
-	// Tidying only now and then also tests the writes that find no erased sector.
+	// Tidy erases a sector in advance. It is called only now and then, so that some writes find no erased sector.
 	if d.Flash != nil && d.Run.Events%4 == 0 {
 		d.Flash.log.Tidy()
 	}

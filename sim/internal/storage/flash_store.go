@@ -11,8 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
-// A flashStore runs the boards' log on simulated flash. Every write is durable at once, unless the power fails during
-// the write. The run's decisions then determine what is left on the flash.
+// A flashStore runs the log for microcontrollers, storage/nor, on simulated flash. Every write is durable at once,
+// unless the power fails during the write. The run's random decisions then determine what is left on the flash.
 type flashStore struct {
 	run    *runstate.RunState
 	owner  *runstate.Process
@@ -32,11 +32,13 @@ const FlashBlockBytes = 4
 // Draw implements [flash.Choices].
 func (s *flashStore) Draw(bound uint64) uint64 { return s.run.Decisions.Draw(bound) }
 
-// format creates an empty store on erased flash. It adds sectors to the flash until the log accepts its size.
+// format creates an empty store on erased flash. It tries more and more sectors until the flash is large enough for the
+// log.
 func (s *flashStore) format() {
 	o := &s.run.Options
 	snapshotBytes := max(o.SnapshotBytes, machine.SnapshotBytesMax)
-	// Servers that simulate an earlier release send chunks of a quarter of the size.
+	// Each chunk of a received snapshot needs a piece, and servers that imitate the previous release send quarter-size
+	// chunks.
 	pieces := int(snapshotBytes/max(o.ChunkBytes/4, 1)) + 2
 	s.memory = nor.Memory{
 		Entries: make([]nor.Address, o.StoreEntries), Bytes: o.StoreBytes, Configurations: flashConfigurations,
@@ -71,7 +73,7 @@ func (s *flashStore) cut() bool {
 }
 
 // crash simulates a power failure, recovers the log and checks the result. The power may fail while a sector is being
-// erased ahead of need, and may fail repeatedly during recovery.
+// erased for later use, and may fail repeatedly during recovery.
 func (s *flashStore) crash(d *Disk) {
 	run := s.run
 	if !s.Device.Off() && s.Draw(4) == 3 {
@@ -106,7 +108,7 @@ func (s *flashStore) crash(d *Disk) {
 	s.findLostBodies(d)
 }
 
-// findLostBodies rebuilds the list of lost bodies, because a crash may have undone a repair.
+// findLostBodies rebuilds Disk.LostBodies by reading the log's entries, because a crash may have undone a repair.
 func (s *flashStore) findLostBodies(d *Disk) {
 	var stored raft.Stored
 	s.log.Stored(&stored)

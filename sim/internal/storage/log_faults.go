@@ -10,8 +10,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// CorruptBody destroys the body of an entry on the device, and reports whether it did. It damages either one byte of
-// the body, or a whole sector if losable allows that for every entry in the sector.
+// CorruptBody tries to destroy the data of an entry on the device, and reports whether it did. losable says which
+// entries may be damaged. CorruptBody damages either one byte of the data or, if every entry in that byte's sector may
+// be damaged, the whole sector.
 func (s *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) bool {
 	d := s.disk
 	file, offset, size, placed := s.Log.Body(index)
@@ -40,8 +41,8 @@ func (s *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) 
 	return true
 }
 
-// mayLoseBody reports whether a fault may destroy an entry's body: if the run allows unsurvivable damage, if the body
-// is already lost, or if losable, which applies damage limit 2, allows the loss.
+// mayLoseBody reports whether a fault may destroy an entry's data. That is the case if the run allows unsurvivable
+// damage, if the data is already lost, or if losable allows the loss.
 func (s *LogStore) mayLoseBody(index raft.Index, losable func(raft.Index) bool) bool {
 	return s.run.Options.UnsurvivableDamage || slices.Contains(s.disk.LostBodies, index) || losable(index)
 }
@@ -77,7 +78,8 @@ func (s *LogStore) CorruptIdentityFile() {
 	}
 }
 
-// markUnrecoverable marks the disk as lost and returns true, if the damage limits allow that.
+// markUnrecoverable sets Disk.Unrecoverable if the cluster can survive the loss of a disk, or if the run allows
+// unsurvivable damage. It reports whether it did.
 func (s *LogStore) markUnrecoverable() bool {
 	if !s.run.Options.UnsurvivableDamage && !s.disk.Host.MayLoseDisk() {
 		return false
@@ -86,7 +88,8 @@ func (s *LogStore) markUnrecoverable() bool {
 	return true
 }
 
-// CorruptHeaders damages both copies of a batch's header, so that the server loses its whole disk.
+// CorruptHeaders damages both copies of a batch's header, if the cluster may lose this disk. The log can then no longer
+// be opened.
 func (s *LogStore) CorruptHeaders() {
 	if b := s.ChooseProvenBatch(); b != nil && s.markUnrecoverable() {
 		s.run.Coverage[coverage.LostHeaders]++
@@ -96,7 +99,7 @@ func (s *LogStore) CorruptHeaders() {
 	}
 }
 
-// CorruptSnapshot damages a snapshot, so that the server loses its whole disk.
+// CorruptSnapshot damages a snapshot file, if the cluster may lose this disk. A store can't repair its snapshot.
 func (s *LogStore) CorruptSnapshot() {
 	files, _ := s.Device.List()
 	for _, file := range files {
@@ -144,7 +147,7 @@ func (s *LogStore) ChooseUnusedByte() *device.Location {
 	return &device.Location{File: file, Offset: from + s.Draw(size-from)}
 }
 
-// Scrub reads the corrupt bodies so that the log notices them, as an operator's scrub would.
+// Scrub reads the entries in LostBodies, because the log notices corrupt data only when it reads that data.
 func (s *LogStore) Scrub(d *Disk) {
 	run := s.run
 	for _, index := range d.LostBodies {
@@ -152,7 +155,8 @@ func (s *LogStore) Scrub(d *Disk) {
 	}
 }
 
-// countFailure counts and traces a failed operation.
+// countFailure updates the coverage counters if a file operation has failed. It also adds the failure to the trace,
+// unless the cause was a full disk.
 func (s *LogStore) countFailure(o *wal.Operation, err error) {
 	run := s.run
 	switch {
@@ -168,7 +172,8 @@ func (s *LogStore) countFailure(o *wal.Operation, err error) {
 	}
 }
 
-// perform performs an operation, perhaps misdirecting one sector.
+// perform performs a file operation on the device. If MisdirectNext is set and the operation writes a batch, one sector
+// may be dropped or go to the wrong place.
 func (s *LogStore) perform(o wal.Operation) (uint64, error) {
 	if s.MisdirectNext && o.Number+1 == s.Layout.Syncing {
 		s.MisdirectNext = false
@@ -179,8 +184,9 @@ func (s *LogStore) perform(o wal.Operation) (uint64, error) {
 	return s.Device.Perform(o.Number)
 }
 
-// chooseMisdirected chooses a sector of the newest batch, and reports whether the sector may be misdirected. Damage
-// limit 4 requires that nothing else is damaged, and that a copy of the batch's header survives.
+// chooseMisdirected chooses a sector of the newest batch, and reports whether the sector may be misdirected. That is
+// allowed only during the fault phase, and only if a copy of the batch's header stays intact. Unless the run allows
+// unsurvivable damage, Host.MayDamage must also agree.
 func (s *LogStore) chooseMisdirected() (offset uint64, allowed bool) {
 	run := s.run
 	b := &s.Layout.Batches[len(s.Layout.Batches)-1]
@@ -194,8 +200,8 @@ func (s *LogStore) chooseMisdirected() (offset uint64, allowed bool) {
 	return offset, s.disk.Host.MayDamage()
 }
 
-// misdirect writes a batch except for one sector, which is dropped or overwrites only redundant
-// data.
+// misdirect writes a batch except for the sector at offset. That sector is either dropped, or written over unused space
+// or over one copy of an earlier batch's header.
 func (s *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	run := s.run
 	var to *device.Location
@@ -220,8 +226,8 @@ func (s *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	return s.Device.Misdirect(o.Number, offset, to)
 }
 
-// spareLastBatch undoes the damage of a misdirected write if the damaged batch is still the last durable batch, because
-// recovery could not distinguish that damage from a torn write (damage limit 5).
+// spareLastBatch undoes the damage of a misdirected write unless a durable batch follows the damaged batch. Without
+// such a later batch, recovery could not distinguish the damage from a torn write.
 func (s *LogStore) spareLastBatch() {
 	if s.Misdirected != (device.Location{}) && !s.Layout.Proves(s.Misdirected.File, s.Misdirected.Offset) {
 		s.Device.ClearCorruption(s.Misdirected.File, s.Misdirected.Offset)

@@ -25,7 +25,7 @@ type LogStore struct {
 	Log     *wal.Log
 	Refusal *wal.DamageError // why the log can't be opened, or nil
 	Layout  Layout
-	Touched bool // the device was damaged after the log was last opened
+	Touched bool // a fault has corrupted stored data since the log was last opened
 
 	endMarkerDue bool   // an EndMarker event is queued
 	wroteAt      uint64 // when the last write was given to the log
@@ -43,15 +43,16 @@ type LogStore struct {
 	Since   uint64        // when the snapshot was taken
 }
 
-// endMarkerAfter is how long the log must be idle before it gets an end marker.
+// endMarkerAfter is how long the log must be idle before it gets an end marker, which is an empty batch that proves to
+// recovery that the previous batch was written completely.
 const endMarkerAfter = 100 * options.Millisecond
 
 // logSegmentBytes is the usual size of a segment. It is the smallest possible size, so that even short logs have
 // several segments.
 const logSegmentBytes = 64 << 10
 
-// segmentBytes returns the size of a run's segments. It exceeds logSegmentBytes if a custom workload has large
-// commands, because an entry never spans segments.
+// segmentBytes returns the size of a run's segment files. It exceeds logSegmentBytes if MaxMessageBytes allows large
+// commands, because an entry must fit in one segment.
 func segmentBytes(o *options.Options) uint32 {
 	return logSegmentBytes * (1 + 2*o.MaxMessageBytes/logSegmentBytes)
 }
@@ -122,7 +123,7 @@ func (s *LogStore) open() {
 			return
 		}
 		run.Coverage[coverage.FailedSyncs]++
-		s.Device.CrashProcess() // The operator restarts the server.
+		s.Device.CrashProcess() // An I/O error has failed the start, so simulate a restart and try again.
 	}
 	if report.TornBytes > 0 {
 		run.Coverage[coverage.TornBatches]++
@@ -135,8 +136,8 @@ func (s *LogStore) open() {
 	s.checkRecovery(d, report)
 }
 
-// checkRecovery checks that the recovered log contains every durable write and no write that was never made. It also
-// checks that the log has lost only bodies that a fault has damaged.
+// checkRecovery checks that the number of the recovered log's last durable write is the number that the Disk expects.
+// It also checks that the log reports lost data only for entries that a fault has damaged.
 func (s *LogStore) checkRecovery(d *Disk, report *wal.Report) {
 	run := s.run
 	if number, _ := s.Log.Durable(); number != d.Number {
@@ -158,7 +159,8 @@ func (s *LogStore) failForLostBody(index raft.Index) {
 	s.run.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
 }
 
-// crash crashes the process or the whole machine, and reopens the log.
+// crash simulates either a crash of the process, which keeps the page cache, or a power failure. It then reopens the
+// log.
 func (s *LogStore) crash() {
 	run := s.run
 	s.spareLastBatch()
@@ -181,8 +183,8 @@ func (s *LogStore) crash() {
 	s.open()
 }
 
-// CanStart reports whether the log can be opened. It reopens the log first if the device was damaged in the meantime.
-// If the result is false, the server can start only with an empty disk.
+// CanStart reports whether the log can be opened. It reopens the log first if a fault has corrupted stored data since
+// the log was last opened. If the result is false, the server can start only with an empty disk.
 func (s *LogStore) CanStart() bool {
 	if s.Touched {
 		s.Device.CrashProcess()
@@ -209,8 +211,8 @@ func (s *LogStore) Submit(o wal.Operation) {
 	}
 }
 
-// schedule queues the event that completes an operation. A sync takes a random time, and all other operations take a
-// short, fixed time.
+// schedule queues the event that completes a file operation. A sync takes a random time, and any other operation takes
+// a short, fixed time. A slow or hung disk adds to both times.
 func (s *LogStore) schedule(o *wal.Operation) {
 	run := s.run
 	server := s.owner
@@ -225,8 +227,8 @@ func (s *LogStore) schedule(o *wal.Operation) {
 	run.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: server.Slot, Boot: server.Boot, Value: o.Number})
 }
 
-// complete performs an operation, after earlier ones on the same file, and reports whether the
-// driver must be woken.
+// complete performs the file operation with the given number, after performing any earlier operations that wait on the
+// same file. It reports whether the driver must be woken, because a write has become durable or the log has failed.
 func (s *LogStore) complete(number uint64) bool {
 	durable, _ := s.Log.Durable()
 	for done := false; !done; {
@@ -279,7 +281,7 @@ func (s *LogStore) drain() {
 	}
 }
 
-// wrote records the time of a write, and makes sure that an end marker will follow.
+// wrote records the time of a write and, if the server is up, makes sure that a call of MarkLogEnd is scheduled.
 func (s *LogStore) wrote() {
 	s.wroteAt = s.run.Now
 	if !s.endMarkerDue && s.owner.Up {
@@ -296,8 +298,9 @@ func (s *LogStore) markEndSoon() {
 	run.Queue.Push(events.Event{At: at, Kind: events.EndMarker, Server: server.Slot, Boot: server.Boot})
 }
 
-// MarkLogEnd writes an end marker if nothing was written for a while. If the disk was full, this also makes the log try
-// again to allocate space.
+// MarkLogEnd asks the log for an end marker ([wal.Log.WriteEndMarker]) if nothing was written for endMarkerAfter. If
+// the disk was full, that request also makes the log try again to allocate space. MarkLogEnd schedules itself again
+// while writes are pending, or while the log needs a marker or has no room.
 func (s *LogStore) MarkLogEnd() {
 	run := s.run
 	s.endMarkerDue = false
@@ -315,7 +318,8 @@ func (s *LogStore) MarkLogEnd() {
 	}
 }
 
-// AwaitSnapshot keeps a snapshot until it is durable and can be passed to the driver.
+// AwaitSnapshot remembers a snapshot that is being written, so that the server can pass it to Driver.Compact once it is
+// durable.
 func (s *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
 	s.Taking = true
 	s.Taken = *taken
@@ -323,8 +327,7 @@ func (s *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
 	s.Since = s.run.Now
 }
 
-// VerifyEntries checks that all entries read back as written, except those whose bodies are known
-// to be lost.
+// VerifyEntries checks that the durable entries read back as they were written, except for the entries in LostBodies.
 func (s *LogStore) VerifyEntries(d *Disk) {
 	run := s.run
 	for index := d.DurableLog.Base + 1; index <= d.DurableLog.Last; {

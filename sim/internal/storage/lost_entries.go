@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// MarkBodyLost records that the body of an entry is lost.
+// MarkBodyLost records that the data of an entry is lost.
 func (d *Disk) MarkBodyLost(index raft.Index) {
 	if !slices.Contains(d.LostBodies, index) {
 		d.LostBodies = append(d.LostBodies, index)
@@ -14,8 +14,8 @@ func (d *Disk) MarkBodyLost(index raft.Index) {
 	}
 }
 
-// Room implements [raft.Storage]. For the stores in memory, whose damage exists only in LostBodies, it adds the first
-// lost body to the result.
+// Room implements [raft.Storage]. The stores in memory are never really damaged, so for these stores Room reports the
+// first entry of LostBodies as damaged.
 func (d *Disk) Room() raft.Room {
 	d.Run.Acting = d.Owner
 	room := d.Storage.Room()
@@ -25,8 +25,8 @@ func (d *Disk) Room() raft.Room {
 	return room
 }
 
-// Entries implements [raft.Storage]. It stops before the first lost body, although a store in memory still has the
-// bytes of that body.
+// Entries implements [raft.Storage]. The stores in memory are never really damaged, so for these stores Entries
+// simulates the damage by stopping before an entry that is listed in LostBodies.
 func (d *Disk) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	for _, index := range d.LostBodies {
 		if d.Wal != nil || d.Flash != nil {
@@ -40,7 +40,8 @@ func (d *Disk) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entr
 	return d.Storage.Entries(first, last, maxBytes, into)
 }
 
-// updateLostBodies forgets the lost bodies that a write repairs or removes.
+// updateLostBodies removes from LostBodies the entries that a write repairs or deletes. After a truncation, it also
+// lowers Acknowledged.
 func (d *Disk) updateLostBodies(w *raft.Write) {
 	if w.Kind == raft.WriteTruncate {
 		d.Acknowledged = min(d.Acknowledged, w.Index-1)
@@ -64,7 +65,8 @@ func (d *Disk) updateLostBodies(w *raft.Write) {
 	d.LostBodies = slices.DeleteFunc(d.LostBodies, gone)
 }
 
-// FirstLost returns the first index in (after, through] whose body is known to be lost, or 0.
+// FirstLost returns the first index in (after, through] whose data is lost, or 0. For a write-ahead log, it considers
+// only the first damaged entry that the log has noticed.
 func (d *Disk) FirstLost(after, through raft.Index) raft.Index {
 	if d.Wal != nil {
 		if damaged := d.Storage.Room().Damaged; damaged > after && damaged <= through {

@@ -23,7 +23,7 @@ type Client struct {
 	retryAt  uint64    // when the current request times out
 	Attempts int       // how many copies of the current command may have reached a leader's log
 	proposed raft.Term // the term in which a leader first accepted the current command, or 0
-	floor    uint64    // the highest log index that any client had seen when the operation began
+	floor    uint64    // the highest log index whose effect any client had seen when the operation began
 	register uint8     // the register of the current operation
 	Input    linearizability.RegisterInput
 	invoked  int64              // the history's timestamp for the start of the operation
@@ -85,7 +85,8 @@ func (w *Workload) next(turn *int) *Client {
 }
 
 // NextReader returns a client that can begin a read, or nil if all clients are busy. A client whose earlier read has
-// timed out abandons that read.
+// timed out abandons that read. With a custom workload, NextReader instead returns a client whose query can be sent
+// again.
 func (w *Workload) NextReader() *Client {
 	if w.Custom != nil {
 		return w.customReader()
@@ -140,8 +141,8 @@ func (w *Workload) requestTimeout() uint64 {
 	return w.Options.RequestTimeout
 }
 
-// beginCommand makes an idle client begin a command, or open a session if it has none. It returns false if no register
-// can take another operation.
+// beginCommand makes an idle client begin a command, or open a session if the client has none. It returns false if
+// every register has reached its limit of concurrent operations.
 func (w *Workload) beginCommand(c *Client) bool {
 	c.Since = w.Now
 	c.Attempts = 0
@@ -184,7 +185,8 @@ func (w *Workload) Invoke(c *Client) {
 	c.floor = w.witness.Told()
 }
 
-// chooseRegister chooses a register at random. With Options.HotRegisters, it usually chooses one of the hot registers.
+// chooseRegister chooses a register at random. If Options.HotRegisters is not 0, it usually chooses among that many
+// registers, so that operations conflict more often.
 func (w *Workload) chooseRegister() uint8 {
 	choice := w.Decisions.Draw(register.Registers)
 	if w.Options.HotRegisters > 0 && w.Decisions.Draw(4) != 0 {
@@ -209,8 +211,8 @@ func (c *Client) Put(into []byte) int {
 	return session.PutCommand(into, c.Session, c.Sequence, length)
 }
 
-// giveUp abandons a client's command. Its outcome stays unknown, but it can no longer take effect
-// once the client's next command is answered.
+// giveUp abandons a client's command. If a leader may have accepted the command, the outcome stays unknown: the command
+// may take effect at any time until a later command of the client is answered.
 func (w *Workload) giveUp(c *Client) {
 	w.Coverage[coverage.GivenUp]++
 	c.Doing = Idle
@@ -223,12 +225,13 @@ func (w *Workload) giveUp(c *Client) {
 	c.lost = append(c.lost, abandonedCommand{c.register, w.History.abandon(c)})
 }
 
-// lostMax is how many operations may be open on all registers together. Clients abandon a command only while that
-// leaves room for one more operation of each client, so that abandoned commands can't block all registers.
+// lostMax is how many operations may be in progress on all registers together. An abandoned command counts as in
+// progress, so clients abandon a command only while that leaves room for one more operation of each client. Otherwise,
+// abandoned commands could block all registers.
 const lostMax = openMax * register.Registers
 
-// Answered delivers the response to a client's proposal. It reports whether the client received
-// it and was still waiting.
+// Answered delivers the response to a client's proposal. It returns false if the client no longer waits for that
+// response, or if a fault loses the response.
 func (w *Workload) Answered(c *Client, serial uint64, response []byte) bool {
 	if c.Serial != serial || c.Doing == Idle || c.Doing == Reading {
 		return false // The response is late: the client has given up, or already has a response.
@@ -279,7 +282,7 @@ func (w *Workload) handleDone(c *Client, response []byte) {
 }
 
 // handleSessionEnded handles a command that was rejected because its session has ended. The command can no longer take
-// effect. If it was proposed more than once, another copy may have taken effect before the session ended.
+// effect, but if it was proposed more than once, another copy may have taken effect before the session ended.
 func (w *Workload) handleSessionEnded(c *Client) {
 	w.Coverage[coverage.EndedSessions]++
 	if w.Custom != nil {

@@ -24,8 +24,8 @@ type Custom interface {
 	Next(client int) (body []byte, question bool)
 	// Answered delivers the response. fresh is false for a read that may be stale.
 	Answered(client int, response []byte, fresh bool)
-	// Lost is called when a client abandons its command. The command may already have taken effect, or may take effect
-	// later.
+	// Lost is called when a client abandons its command, or when the command's session has ended. The command may
+	// already have taken effect, or may take effect until Over is called.
 	Lost(client int)
 	// Over is called when a client's abandoned commands can no longer take effect.
 	Over(client int)
@@ -33,7 +33,7 @@ type Custom interface {
 	End()
 }
 
-// A Run is the run that a custom workload takes part in.
+// A Run gives a custom workload access to the simulation's random decisions and time, and lets it report a failure.
 type Run struct{ Workload *Workload }
 
 // Draw returns a number below bound, which must not be zero, from the run's decisions. Let zero stand for the simplest
@@ -46,15 +46,17 @@ func (r *Run) Now() uint64 { return r.Workload.Now }
 // Fail ends the run because the named invariant was violated. Only the first failure of a run is reported.
 func (r *Run) Fail(rule, what string) { r.Workload.Fail(rule, "%s", what) }
 
-// customLostEvery is the minimum number of responses between two abandoned commands. In addition, clients give up on
-// only one command at a time, because each unknown outcome doubles the work of the linearizability search.
+// customLostEvery is the number of responses that must follow an abandoned command before a client may give up on
+// another command. In addition, no client gives up while an abandoned command may still take effect, because each
+// unknown outcome can double the work of the linearizability search.
 const customLostEvery = 16
 
 // sessionLength is the average number of operations after which a custom client opens a new session, as if it had been
 // restarted. Opening sessions gives the cluster entries to commit even if the clients only send queries.
 const sessionLength = 32
 
-// customClientsAct is ClientsAct for a custom workload: either one client reads, or some clients propose a batch.
+// customClientsAct lets the clients of a custom workload act: either one client reads, or some clients propose a batch
+// of commands at s.
 func (w *Workload) customClientsAct(s *cluster.Server) {
 	if w.Quiet || w.Now < w.faults.QuietUntil {
 		return
@@ -159,7 +161,7 @@ func (w *Workload) customReader() *Client {
 	return nil
 }
 
-// serveCustom answers a read.
+// serveCustom answers a read from the server's custom state machine, if the client is still waiting.
 func (w *Workload) serveCustom(s *cluster.Server, q *Query) {
 	if q.waits() {
 		w.customAnswered(q.client, s.Custom.Machine.Query(q.client.command), w.IsLinearizable(q.Point.Mode))
@@ -190,7 +192,8 @@ func (w *Workload) abandonCustom(c *Client) {
 	w.customAnswers = 0
 }
 
-// handleCustomSessionEnded handles a command whose session has ended. It can no longer take effect.
+// handleCustomSessionEnded handles a custom client's command that was rejected because its session has ended. The
+// custom workload is told that the outcome is unknown, and that the command can no longer take effect.
 func (w *Workload) handleCustomSessionEnded(c *Client) {
 	w.abandonCustom(c)
 	w.closeAbandonedCustom(c)

@@ -16,11 +16,12 @@ import (
 const (
 	// openMax is the largest number of concurrent operations on one register.
 	openMax = 5
-	// stretchMax is the length of a stretch at which clients let an operation run alone, to end the stretch.
+	// stretchMax is the number of operations in a stretch at which clients stop overlapping their operations on that
+	// register, so that the stretch ends.
 	stretchMax = linearizability.OperationsMax * 2 / 3
-	// blindMax is the number of consecutive operations with unknown outcomes after which clients begin no more
-	// additions. An addition with an unknown outcome doubles the number of values that a register may hold, whereas
-	// such a write adds only one possible value.
+	// unknownMax is the number of consecutive operations with unknown outcomes on a register after which clients begin
+	// no more additions to that register. An addition with an unknown outcome can double the number of values that the
+	// register may hold, whereas a write with an unknown outcome adds only one possible value.
 	unknownMax = 2
 )
 
@@ -30,9 +31,9 @@ type history struct {
 	stamps     int64 // the last timestamp that was handed out
 	lost       int   // the number of abandoned operations that may still take effect
 	operations [register.Registers][]linearizability.RegisterOperation
-	opened     [register.Registers]int    // the number of operations that are open
+	opened     [register.Registers]int    // the number of operations in progress
 	stretch    [register.Registers]int    // the number of operations in the current stretch
-	alone      [register.Registers]bool   // the open operation ends the stretch, so nothing may overlap it
+	alone      [register.Registers]bool   // the operation in progress overlaps no other, and is to end the stretch
 	unknown    [register.Registers]int    // the number of unknown outcomes since the last known outcome
 	last       [register.Registers]uint64 // the value that a client last saw
 }
@@ -56,7 +57,8 @@ func (h *history) stamp() int64 {
 	return h.stamps
 }
 
-// choose returns the first register that can take another operation. It begins its search at from, and wraps around.
+// choose returns the first register on which another operation may begin, given openMax and stretchMax. It begins its
+// search at from, and wraps around. The second result is false if there is no such register.
 func (h *history) choose(from uint8) (uint8, bool) {
 	for i := range uint8(register.Registers) {
 		at := (from + i) % register.Registers
@@ -73,7 +75,7 @@ func (h *history) open(at uint8) {
 	h.opened[at]++
 }
 
-// close records that an operation on a register is no longer open. It adds nothing to the history.
+// close records that an operation on a register is no longer in progress. It adds nothing to the history.
 func (h *history) close(at uint8) { h.opened[at]-- }
 
 // Complete records the output of a client's operation.
@@ -88,8 +90,8 @@ func (h *history) Complete(c *Client, out linearizability.RegisterOutput) {
 	h.close(c.register)
 }
 
-// abandon records an operation with unknown outcome and returns its position. It stays open until
-// closeAbandoned.
+// abandon records an operation with an unknown outcome, and returns the operation's index in its register's history.
+// The operation counts as in progress until closeAbandoned is called.
 func (h *history) abandon(c *Client) int {
 	h.stretch[c.register]++
 	h.unknown[c.register]++
@@ -110,15 +112,15 @@ func (h *history) add(c *Client, o linearizability.RegisterOperation) {
 	h.operations[c.register] = append(h.operations[c.register], o)
 }
 
-// failIfBroken fails the run if the witness has reported a violation.
+// failIfBroken takes the results of a check by [linearizability.Witness], and fails the run if they report a violation.
 func (w *Workload) failIfBroken(rule linearizability.Rule, sentence string) {
 	if rule != linearizability.Holds {
 		w.Fail(string(rule), "%s", sentence)
 	}
 }
 
-// Executed reports an entry to the witness, which learns the order of all commands in this way. It is called when the
-// first server applies the entry.
+// Executed is called when the first server applies an entry. If the entry's command has reached the registers, Executed
+// reports the command to the [linearizability.Witness], which thereby learns the order in which commands take effect.
 func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 	id, sequence, command, ok := session.ParseCommand(machine.CommandOf(e.Data))
 	if e.Kind != raft.Command || !ok {
@@ -173,8 +175,9 @@ func (w *Workload) CheckHistories() {
 	}
 }
 
-// detectDuplicate is called for a duplicate that the session table has suppressed. It counts a rare event if the
-// command was first proposed in another term.
+// detectDuplicate is called for a duplicate that the session table has suppressed. It counts
+// coverage.DuplicateAfterChange if the duplicate is a client's latest command, and a leader first accepted that command
+// in another term.
 func (w *Workload) detectDuplicate(e *raft.Entry, session, sequence uint64) {
 	for i := range w.Clients {
 		if c := &w.Clients[i]; c.Session == session && c.Sequence == sequence && c.proposed != 0 && c.proposed != e.Term {

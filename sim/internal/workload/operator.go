@@ -9,8 +9,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 )
 
-// OperatorActs handles an operator event: a membership change, a leadership transfer or a
-// snapshot.
+// OperatorActs handles an Operator event, and schedules the next such event. During the fault phase, the simulated
+// operator may change the membership, transfer leadership or request a snapshot. Afterwards, it only repairs the
+// membership.
 func (w *Workload) OperatorActs() {
 	o := &w.Options
 	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.OperatorEvery/2, 2*o.OperatorEvery), Kind: events.Operator})
@@ -81,7 +82,8 @@ func (w *Workload) Transferring(s *cluster.Server) {
 	}
 }
 
-// AbortTransfer aborts a transfer, unless the server has restarted since.
+// AbortTransfer aborts a server's leadership transfer. It does nothing if the server is paused, no longer leads, or has
+// crashed since its Boot counter had the value boot.
 func (w *Workload) AbortTransfer(s *cluster.Server, boot uint32) {
 	if s.Boot != boot || s.PausedUntil > w.Now || s.LastState.Role != raft.Leader {
 		return
@@ -111,7 +113,7 @@ func (w *Workload) changeMembers(s *cluster.Server) {
 		if removing && list.VoterCount > fewest {
 			list.DropVoter(int(w.Decisions.Draw(uint64(list.VoterCount))))
 		}
-	case 5: // Replace several voters with learners, and demote or remove those voters.
+	case 5: // For each learner, promote the learner, and demote or remove one voter.
 		for count := list.LearnerCount; removing && count > 0 && list.VoterCount > 0; count-- {
 			list.AddVoter(list.DropLearner(0))
 			if w.Decisions.Draw(2) == 1 {
@@ -151,9 +153,9 @@ func (w *Workload) Change(s *cluster.Server, list *membership.MemberList) {
 	s.AfterDriverCall()
 }
 
-// replaceLostMember takes the next step in replacing a member that lost its disk: it removes the old incarnation, and
-// adds the server's new incarnation as a learner. It clears Unreplaced once a committed configuration no longer
-// contains the old incarnation.
+// replaceLostMember takes the next step in replacing a member that lost its disk. It asks the leader to remove the
+// server's old incarnation and, if the configuration has room, to add the new incarnation as a learner. It clears
+// Unreplaced once a committed configuration no longer contains the old incarnation.
 func (w *Workload) replaceLostMember(leader *cluster.Server) {
 	configuration, index := leader.Driver.Node().Configuration()
 	list := membership.List(configuration)
@@ -182,8 +184,8 @@ func (w *Workload) replaceLostMember(leader *cluster.Server) {
 	w.Unreplaced = false
 }
 
-// repairMembership moves a healed cluster one step towards a stable membership. It replaces a member that lost its
-// disk, and then promotes learners until there are three voters.
+// repairMembership asks for at most one membership change after the faults have ended. Repeated calls first replace a
+// member that lost its disk, and then promote learners while there are fewer than three voters.
 func (w *Workload) repairMembership(s *cluster.Server) {
 	if w.Unreplaced {
 		w.replaceLostMember(s)

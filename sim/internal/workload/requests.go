@@ -37,7 +37,7 @@ type Query struct {
 
 // requests are the proposals and reads that are pending at one server.
 type requests struct {
-	Proposals fifo.Queue[Proposal] // the proposals of the latest term in which the server led, in index order
+	Proposals fifo.Queue[Proposal] // the proposals of the latest term in which the server accepted any, in index order
 	StaleTerm []Proposal           // the proposals of earlier terms
 	Queries   []Query
 }
@@ -107,7 +107,8 @@ func (w *Workload) delayRequest(c *Client, command []byte) {
 	c.Attempts++
 }
 
-// Arrive hands a late request to the leader.
+// Arrive proposes a delayed duplicate at the leader. The duplicate is dropped if no leader is running, or if the fault
+// phase has ended.
 func (r *request) Arrive(w *Workload) {
 	s := w.Leader
 	if s == nil || !s.Responsive() || w.Healed {
@@ -220,8 +221,8 @@ func (w *Workload) beginRead(c *Client, target uint8) {
 }
 
 // ReadAtDeposedLeader sends reads to the servers that have not yet learned of the latest election, because these
-// servers are the most likely to return stale data. A deposed leader gets a lease read or a ReadIndex read, and its
-// followers get ReadIndex reads.
+// servers are the most likely to return stale data. A deposed leader gets a lease read or a ReadIndex read, and a
+// server that still follows such a leader gets a ReadIndex read.
 func (w *Workload) ReadAtDeposedLeader() {
 	for i := range w.Count {
 		s := w.Servers[i]
@@ -240,8 +241,9 @@ func (w *Workload) ReadAtDeposedLeader() {
 	}
 }
 
-// ReadAtSuspectedLeader sends a lease read to a leader right after a false hint that the leader is gone. The rest of
-// the lease is so short that ordinary reads would seldom fall within it.
+// ReadAtSuspectedLeader sends a lease read to a running leader right after another server was told that this leader is
+// gone. A stale read could occur only before the leader's lease expires, and ordinary reads would seldom fall within
+// that short time.
 func (w *Workload) ReadAtSuspectedLeader(s *cluster.Server) {
 	if !w.Healed && s.Responsive() && s.LastState.Role == raft.Leader {
 		w.Read(s, raft.Lease, w.NextReader())
@@ -310,12 +312,12 @@ func (w *Workload) response(s *cluster.Server, index raft.Index) []byte {
 	return nil
 }
 
-// waits reports whether the client of a read still waits for it.
+// waits reports whether a client is still waiting for this read.
 func (q *Query) waits() bool {
 	return q.client != nil && q.client.Doing == Reading && q.client.Serial == q.serial
 }
 
-// ServeRead answers a read.
+// ServeRead answers a read from a server's state machine, and passes the result to the client and to the checks.
 func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 	if w.Custom != nil {
 		w.serveCustom(s, q)
@@ -358,7 +360,8 @@ func (w *Workload) ReadAtNewLeader(s *cluster.Server) {
 	w.Read(s, raft.Linearizable, w.NextReader())
 }
 
-// Elected schedules the reads and faults that follow an election.
+// Elected is called for a new leader. It decides at random which reads and faults follow the election, and schedules
+// them.
 func (w *Workload) Elected(s *cluster.Server) {
 	o := &w.Options
 	s.ReadSoon = w.Decisions.Chance(o.ReadAtNewLeader)

@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// traceClient emits a client's invocation or response.
+// traceClient emits a trace event for the start or the end of a client's operation.
 func (w *Workload) traceClient(kind trace.EventKind, c *Client, text string) {
 	e := w.Event(kind, nil)
 	number := uint32(c.Number)
@@ -16,7 +16,7 @@ func (w *Workload) traceClient(kind trace.EventKind, c *Client, text string) {
 	w.Emit(&e)
 }
 
-// traceAbandoned emits the end of an operation with unknown outcome.
+// traceAbandoned emits a trace event for an operation that ends without a result. how gives the reason in words.
 func (w *Workload) traceAbandoned(c *Client, how string) {
 	if w.Emit != nil {
 		w.traceClient(trace.Answer, c, how+" its request")

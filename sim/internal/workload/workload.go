@@ -18,7 +18,7 @@ type Workload struct {
 	faults     *faults.Faults
 	invariants *invariants.Checker
 
-	Requests   [options.ServersMax]requests // the pending requests of each server, by the server's slot
+	Requests   [options.ServersMax]requests // the pending requests of each server, by the server's index
 	Clients    []Client
 	Quiet      bool      // stops the clients from proposing
 	Turn       int       // the index of the client that last had its turn to propose
@@ -31,7 +31,7 @@ type Workload struct {
 	Batch      [raft.MaxBatch]raft.Entry
 
 	History   history
-	witness   linearizability.Witness // checks each response at once against the order of the log
+	witness   linearizability.Witness // checks responses as they arrive, against the order of the commands in the log
 	Searches  uint64                  // the number of searches for a linearization of a history
 	Undecided uint64                  // the number of histories whose search was given up as too long
 
