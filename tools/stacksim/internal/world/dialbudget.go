@@ -11,12 +11,16 @@ type budget struct {
 	interval time.Duration
 }
 
-// These are the rate limits that docs/program/failover.md promises, for one Go client and one address.
+// These are the rate limits that docs/program/failover.md promises, for one Go client and one address. The client keeps at
+// most three connections to an address: the connection in use, and two spare connections.
 var (
-	// handshakeBudget limits the connections that the client opens and writes to. A client that opened a connection every two
-	// seconds would exceed this limit after about 40 seconds.
+	// handshakeBudget limits the connections that the client opens and writes to. The worst case is frozen servers behind a
+	// load balancer: the client then opens six spare connections within about 20 seconds, and redials silent connections after 2,
+	// 4, 8 and 16 seconds, which stays just below this limit. A client that opened a connection every two seconds would exceed
+	// the limit after about 40 seconds.
 	handshakeBudget = budget{burst: 10, interval: 4 * time.Second}
-	// dialBudget limits all connection attempts, including the attempts that fail.
+	// dialBudget limits all connection attempts, including the attempts that fail. The burst covers the quick redials
+	// before the backoff has grown to about a second: about ten for the connection in use, and three for each spare connection.
 	dialBudget = budget{burst: 40, interval: 250 * time.Millisecond}
 )
 
