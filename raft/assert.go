@@ -1,7 +1,8 @@
 package raft
 
-// assert panics if the node is in a state that no input can lead to. Assertions stay on in production, because
-// continuing in such a state may lose data. Inlining would cost 32 bytes of a microcontroller's flash for each call.
+// assert panics with message if holds is false. It guards invariants that only a bug in this package or in its caller
+// can break. Assertions stay on in production, because continuing with a broken invariant may lose data. Inlining would
+// cost 32 bytes of a microcontroller's flash for each call.
 //
 //go:noinline
 func assert(holds bool, message string) {

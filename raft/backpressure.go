@@ -5,7 +5,7 @@ package raft
 // hold running totals, modulo 2³², so the size of consecutive batches is the difference between two totals.
 type uncommittedSizes struct {
 	released      Index                  // the entries up to this index are committed, and no longer counted
-	releasedBytes uint32                 // the running total up to the index released
+	releasedBytes uint32                 // the running total up to the index in the field released
 	totalBytes    uint32                 // the running total up to the end of the log
 	count         uint32                 // the number of records
 	index         [maxUncommitted]Index  // the last index of each batch, oldest batch first
@@ -26,7 +26,7 @@ func (u *uncommittedSizes) reset(index Index) {
 func (u *uncommittedSizes) bytes() uint32 { return u.totalBytes - u.releasedBytes }
 
 // add counts a batch that ends at the index last. If the queue is full, the batch is merged into the newest record,
-// whose bytes are then released a little later than they could be.
+// whose bytes then stay counted until the new batch is committed too.
 func (u *uncommittedSizes) add(last Index, bytes uint32) {
 	u.totalBytes += bytes
 	if u.count < maxUncommitted {
@@ -50,8 +50,8 @@ func (u *uncommittedSizes) release(commit Index) {
 	u.count -= done
 }
 
-// truncate stops counting the entries from an index on. The sizes of single entries are unknown, so a batch that is cut
-// in two keeps all its bytes. The count may therefore be too high, but is never too low.
+// truncate stops counting the entry at the index from, and all later entries. The sizes of single entries are unknown,
+// so a batch that is cut in two keeps all its bytes. The count may therefore be too high, but is never too low.
 func (u *uncommittedSizes) truncate(from Index) {
 	for u.count > 0 && u.index[u.count-1] >= from {
 		below := u.released
@@ -72,9 +72,9 @@ func (u *uncommittedSizes) truncate(from Index) {
 	}
 }
 
-// fit chooses the whole batches that fit into one Append. They begin right after the index prev, end at or before the
-// index last, and take at most maxBytes. It returns their last index and an upper bound on their size. It returns false
-// if no batch begins right after prev, or if not even the first batch fits.
+// fit chooses the whole batches that fit into one Append. The batches begin right after the index prev, end at or
+// before the index last, and take at most maxBytes. fit returns their last index and an upper bound on their size. It
+// returns false if no batch begins right after prev, or if not even the first batch fits.
 func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32, bool) {
 	from := uint32(0)
 	start := u.releasedBytes

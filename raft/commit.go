@@ -26,7 +26,8 @@ func (n *Node) advanceCommit(in *Input, out *Effects) {
 		durable[n.selfSlot.lowest()] = uint64(n.intactUpTo(n.writes.durable, in))
 	}
 	highest := Index(n.config.quorumValue(&durable))
-	// If becomeLeader has deferred the no-op, append it as soon as a quorum has all earlier entries.
+	// If becomeLeader has deferred the no-op that begins the term, append the no-op as soon as a quorum has all earlier
+	// entries.
 	if n.log.last < n.leadership.termStart && highest == n.log.last {
 		n.append(n.leadership.termStart, n.term, NoOp, 0, out)
 		n.leadership.entriesOwed |= n.peerSlots()
@@ -37,7 +38,8 @@ func (n *Node) advanceCommit(in *Input, out *Effects) {
 	if term, known := n.log.termAt(highest); !known || term != n.term {
 		return
 	}
-	// This comes before learnCommit, so that members whose removal is being committed are still among the peers.
+	// Choose the peers to notify before learnCommit raises the commit index, because peerSlots no longer includes a
+	// removed member once its removal is committed.
 	n.leadership.commitOwed |= n.peerSlots()
 	n.learnCommit(highest)
 	n.configurationCommitted(out)

@@ -41,7 +41,8 @@ func (s MemberSet) isMajorityOf(voters MemberSet) bool {
 }
 
 // Configuration lists the cluster's members and their roles (§4). A member keeps its slot, which is its position in
-// Members, until it is removed. As in [Message], explicit padding would make TinyGo's code for a copy larger.
+// Members, until it is removed. Don't add explicit padding to this struct, because TinyGo would then generate more code
+// to copy it (see [Message]).
 type Configuration struct {
 	Members [MaxMembers]Member
 	// Voters are the members that count for elections and commitment. In a joint configuration they are the new voters,
@@ -69,8 +70,8 @@ func (c *Configuration) Quorum(set MemberSet) bool {
 }
 
 // quorumValue takes a value for each slot, such as the match index, and returns the highest value that a quorum has
-// reached. For five voters with the values 9, 8, 6, 3 and 0, the result is 6. It tries each voter's value instead of
-// sorting, so that the same code works for joint configurations.
+// reached. For five voters with the values 9, 8, 6, 3 and 0, the result is 6. quorumValue tries each voter's value
+// instead of sorting, so that the same code works for joint configurations.
 func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 	highest := uint64(0)
 	for rest := c.allVoters(); rest != 0; rest &= rest - 1 {

@@ -3,8 +3,9 @@
 // This package is the core of Driftless. Most applications use it through
 // [github.com/driftless-raft/driftless/service].
 //
-// To run the core directly, as the server, the firmware and the simulator do, implement the interfaces [Clock],
-// [Storage] and [Transport], and pass them to a [Driver]. These three interfaces are called the ports.
+// To run the core directly, as Driftless's own server, microcontroller firmware and simulator do, implement the
+// interfaces [Clock], [Storage] and [Transport], and pass them to a [Driver]. These three interfaces are called the
+// ports.
 //
 //	var driver raft.Driver
 //	if refusal := driver.Start(settings, clock, storage, transport); refusal.Code != raft.OK {
@@ -14,7 +15,7 @@
 //	… // unless the proposal was rejected, each entry i has its own outcome:
 //	if refusal.Code == raft.OK && driver.Node().Fate(first+raft.Index(i), term) == raft.Committed { … }
 //
-// A Driver is not safe for concurrent use. It must be owned by one goroutine, or by one task of an executor.
+// A Driver is not safe for concurrent use. Make all calls from one goroutine or, on a microcontroller, from one task.
 //
 // # Nodes and drivers
 //
@@ -28,8 +29,8 @@
 //
 // # Starting safely
 //
-// Empty log storage may belong either to a new server or to a server that has lost its disk. The package example
-// shows how to start in each case.
+// Empty storage may belong either to a new server or to a server that has lost its disk. The package example shows how
+// to start in each case, with [Driver.Bootstrap] or [Driver.Join].
 //
 // Never start a driver on log storage that has been rolled back, such as a backup or a copy of a disk. Such storage
 // has forgotten votes and entries, and the driver cannot detect the loss. Erase the storage and join the cluster

@@ -1,25 +1,25 @@
 package raft
 
-// Observer is called after every step of a driver's node, before the effects are carried out. Journals and invariant
-// checkers implement it. An observer must not change its arguments or the node. It may call no method of the driver
-// except Node, because the storage does not have the step's writes yet.
+// Observer is called after every step of a driver's node, before the effects are carried out. It is used, for example,
+// to record a node's steps for replay, and to check invariants. An observer must not change its arguments or the node.
+// It may call no method of the driver except Node, because the storage does not have the step's writes yet.
 type Observer interface {
 	Stepped(now Instant, in *Input, out *Effects)
 }
 
-// Driver connects a node to its clock, storage and transport. It is the one place that
-// enforces persist-before-send (§3.8, §10.2.1): the node names the write that each
-// message depends on, and the driver holds the message until that write is durable.
-// Storage may be synchronous or asynchronous.
+// Driver connects a node to its clock, storage and transport. It enforces the rule that state must be durable before a
+// message relies on it (§3.8, §10.2.1): the node names the write that each message depends on, and the driver holds the
+// message until that write is durable. Storage may be synchronous or asynchronous.
 //
-// Every method that can change the node also runs all work that is due. Between calls the
-// application only waits: for Deadline, a message or the storage.
+// The methods that pass an input to the node, such as Receive and Propose, also run all other work that is due. The
+// driver does nothing between calls, so the application must call [Driver.Wake] at [Driver.Deadline], and when a write
+// has become durable.
 type Driver struct {
 	// The small fields come first, because a microcontroller reaches them with shorter instructions.
 	failure       Code     // the first failure that Storage.Durable has reported, or OK
 	wantsSnapshot bool     // the application should take a snapshot
-	checkOwed     bool     // a received snapshot waits to be checked
-	hintsSilence  bool     // see [Driver.HintAtSilence]
+	checkOwed     bool     // a received snapshot is waiting for its digest to be checked
+	hintsSilence  bool     // report a silent leader to the node as lost (see [Driver.HintAtSilence])
 	jitterDraws   uint32   // how often jitter has been drawn since a leader was last known
 	jitter        Duration // the random value for the next step
 	durable       uint64   // the number of the last durable write, from Storage.Durable
@@ -38,14 +38,14 @@ type Driver struct {
 	write   Write
 	stored  Stored
 	held    heldMessages
-	sent    [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
+	sent    [MaxMembers - 1]Message // the Appends whose length the driver has chosen, and has yet to report with EntriesSent
 	scratch [MaxBatch]Entry
 	change  Configuration
 }
 
 // Bootstrap initializes an empty store for an initial member of a new cluster, and is the only way to create a cluster.
-// Call it before Start, exactly once for every member, with the same configuration and the same random cluster ID. A
-// server that has lost its disk must call Join instead.
+// Call it before Start, exactly once for each initial member, with the same configuration and the same random cluster
+// ID. A server that has lost its disk must call Join instead.
 //
 // Bootstrap takes effect when its write is durable, and a node that is started earlier sends nothing until then. It
 // refuses with NotEmpty or BadConfiguration.
@@ -56,10 +56,9 @@ func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *C
 	return d.writeIdentity(storage, identity, configuration)
 }
 
-// Join initializes an empty store for a member that an existing cluster will add. Call it
-// before Start. Until it is added the node neither campaigns nor is asked to vote. A
-// server that lost its disk rejoins this way, with a new incarnation. Join refuses with
-// NotEmpty.
+// Join initializes an empty store for a member that an existing cluster will add. Call it before Start. Until it is
+// added, the node neither campaigns nor is asked to vote. A server that has lost its disk rejoins this way, with a new
+// incarnation. Join refuses with NotEmpty, or with BadConfiguration if the member's ID is 0.
 func (d *Driver) Join(storage Storage, identity *Identity) Refusal {
 	return d.writeIdentity(storage, identity, &Configuration{})
 }
@@ -81,7 +80,7 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity, configuratio
 }
 
 // Start rebuilds the node from its storage (§3.8). [Driver.Next] then delivers the committed entries from the
-// beginning, so the state machine must be in its initial state.
+// beginning, or a snapshot in place of compacted entries, so the state machine must be in its initial state.
 //
 // If the storage is inconsistent, or was never bootstrapped or joined, the refusal's code says so. After a refusal the
 // node may be half rebuilt, so don't pass it messages or requests, and don't call Wake.
@@ -120,7 +119,8 @@ func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transpo
 }
 
 // drawJitter gets the next random value from the clock. Servers whose clocks all return the same values would split
-// every vote (§3.4). So after many draws without a leader, each server adds an offset that depends on its slot.
+// every vote (§3.4). So after many draws without a leader, each server adds an offset that depends on its position in
+// the configuration.
 func (d *Driver) drawJitter() {
 	const many = 32
 	limit := d.node.settings.ElectionTimeout
@@ -159,14 +159,16 @@ func (d *Driver) Deadline() Instant { return min(d.node.Deadline(), d.silenceDea
 // [Storage.Durable] has changed.
 func (d *Driver) Wake() { d.stepUntilIdle(d.clock.Now()) }
 
-// Receive handles a message from a peer. The payload may be nil if the message has none.
-// WrongCluster, WrongMember and TooLarge (the peer was built with a larger MaxBatch)
-// refuse this message only. Diverged and HasStopped mean that the node has stopped.
+// Receive handles a message from a peer. The payload may be nil if the message has none. After a refusal with
+// WrongCluster, WrongMember or TooLarge, the node has ignored the message and keeps running. TooLarge means that the
+// peer was built with a larger [MaxBatch]. Diverged and HasStopped mean that the node has stopped.
 func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
 	if reentrant && d.sending != nil {
 		return d.receiveReentrant(m, payload)
 	}
-	// Without receiveReentrant, Propose would report the result of another step.
+	// The build for microcontrollers (boards) does not support a call of Receive from inside Transport.Send. Such a
+	// call would overwrite the effects of the step that is sending, so Propose, for example, would return a wrong
+	// result.
 	assert(d.sending == nil, "on a board, Transport.Send must not call Receive")
 	d.input.Kind = Receive
 	d.input.Message = *m
@@ -200,10 +202,10 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	return first, term, refusal
 }
 
-// Change starts a membership change to the Voters and Learners of c. The node assigns the slots itself. Change returns
-// the index of the change's first entry, whose term is the term that the node had before the call. It refuses with
-// NotLeader, Transferring, TermNotCommitted, ChangePending, BadConfiguration, NotCaughtUp, NoSlot, NoQuorum,
-// TooMuchUncommitted or NoRoom.
+// Change starts a membership change to the Voters and Learners of c. The members' positions in c.Members do not matter,
+// because the node assigns their positions itself. Change returns the index of the change's first entry, whose term is
+// the term that the node had before the call. It refuses with NotLeader, Transferring, TermNotCommitted, ChangePending,
+// BadConfiguration, NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
 func (d *Driver) Change(c *Configuration) (Index, Refusal) {
 	d.input.Kind = Change
 	d.input.Configuration = *c
@@ -232,24 +234,25 @@ func (d *Driver) PeerLost(peer Member) {
 	d.step(nil)
 }
 
-// HintAtSilence makes the driver give the hint of [Driver.PeerLost] by itself, from now on, whenever the leader has
-// been silent for one election timeout. The followers of a leader that has lost power then take turns to campaign right
-// away, instead of each waiting for a random time of up to two timeouts. No lease lasts for a whole election timeout,
-// so this is safe with any leader.
+// HintAtSilence makes the driver report the leader as lost, as [Driver.PeerLost] does, whenever the leader has been
+// silent for one election timeout. The followers of a leader that has lost power then campaign right away, one after
+// another in the order of their IDs, instead of each waiting for a random time of up to two timeouts. No lease lasts
+// for a whole election timeout, so this is safe with any leader.
 func (d *Driver) HintAtSilence() { d.hintsSilence = true }
 
 // HonorEarlierLease keeps leases safe when a node is restarted with a shorter [Settings.ElectionTimeout]. Call it right
 // after Start, with the earlier timeout. A leader's lease may still rely on that timeout, so the node takes part in no
 // election for that long.
 //
-// As always, a leadership transfer is exempt. A transfer, or a message from the leader of a later term, also cuts the
-// remaining wait to at most the current ElectionTimeout.
+// An election for a leadership transfer is exempt from the wait. A transfer, or a message from the leader of a later
+// term, also cuts the remaining wait to at most the current ElectionTimeout.
 func (d *Driver) HonorEarlierLease(timeout Duration) {
 	d.node.election.noVoteBefore = max(d.node.election.noVoteBefore, d.node.after(timeout))
 }
 
-// silenceDeadline returns the time at which the leader will have been silent for an election timeout, so that the
-// driver gives the hint that [Driver.HintAtSilence] asks for. It returns never if no such hint is called for.
+// silenceDeadline returns the time at which the leader will have been silent for an election timeout, and the driver
+// should report the leader as lost (see [Driver.HintAtSilence]). It returns the constant never if there is nothing to
+// report, for example because the node is not a follower.
 func (d *Driver) silenceDeadline() Instant {
 	n := &d.node
 	if !d.hintsSilence || n.role != Follower || n.leader.ID == 0 || n.election.succession != leaderTrusted || !n.mayCampaign() {
@@ -278,8 +281,9 @@ func (d *Driver) Resolve(point *ReadPoint) ReadOutcome {
 }
 
 // Compact reports a snapshot that the application has taken and given to its storage. Only the snapshot's Index, Digest
-// and Size are used. Index must be the index of the last entry that was applied to the saved state, which the driver
-// cannot check. Once the snapshot is durable, the log is discarded up to and including the index through.
+// and Size are used. The driver cannot check s.Index, so take care that it is the index of the last entry that was
+// applied to the saved state. The parameter through is the index of the last log entry to discard, and must not exceed
+// s.Index. The entries are discarded once the snapshot is durable.
 //
 // Compact may refuse with SnapshotOutOfRange, SnapshotPinned or SnapshotPending, so the storage must keep its current
 // snapshot until it receives [WriteSnapshot].
@@ -294,15 +298,16 @@ func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
 	return refusal
 }
 
-// WantsSnapshot reports whether the application should take a snapshot soon, usually because the log is filling up. It
-// is false until the state machine has applied the second newest configuration. A snapshot must name its configuration,
-// and the node has forgotten older configurations, so Compact would refuse an earlier snapshot.
+// WantsSnapshot reports whether the application should take a snapshot soon, usually because the log is filling up. A
+// snapshot must include the configuration as of its index, and the node keeps only its two newest configurations. So
+// WantsSnapshot is false until the state machine has applied the older of those two, because Compact would refuse an
+// earlier snapshot.
 func (d *Driver) WantsSnapshot() bool {
 	return d.wantsSnapshot && d.applied >= d.node.previousConfig.index
 }
 
-// Next fills into with the next committed entries for the state machine, and returns how many there are. If those
-// entries have been compacted, it returns the snapshot that the state machine must load instead. Either way, call
+// Next fills the slice into with the next committed entries for the state machine, and returns how many there are. If
+// those entries have been compacted, it returns the snapshot that the state machine must load instead. Either way, call
 // Applied before you call Next again. Next returns nothing once the storage has failed.
 //
 // Don't change the entries' data. Apply or copy the data right away, because any other call of the driver or the
@@ -329,8 +334,8 @@ func (d *Driver) Next(into []Entry) (int, *Snapshot) {
 // Applied reports the state machine's last applied index, so that reads can be served.
 func (d *Driver) Applied(index Index) { d.applied = index }
 
-// step runs the step prepared in d.input, then all work that is due. It returns the
-// prepared step's refusal, first appended index and read point.
+// step steps the node with the input that the caller has put into d.input, and then runs all other work that is due. It
+// returns the refusal, the first appended index and the read point of that first step.
 func (d *Driver) step(payload *Payload) (Refusal, Index, ReadPoint) {
 	now := d.clock.Now()
 	d.stepOnce(now, payload)
@@ -341,9 +346,10 @@ func (d *Driver) step(payload *Payload) (Refusal, Index, ReadPoint) {
 	return refusal, first, point
 }
 
-// stepUntilIdle steps the node until no work is due. Each iteration picks the most urgent input: a storage failure, a
-// report that the driver owes the node, completed writes, or a hint. If there is none, a Tick fires the node's timers
-// and lets the node send the messages that it still owes.
+// stepUntilIdle steps the node until no work is due. Each iteration sends the held messages whose writes have become
+// durable, and then picks the first of these inputs that applies: Failed, EntriesSent, SnapshotChecked, Persisted, or
+// PeerLost for a silent leader. If none applies and the node's deadline has come, a Tick lets the node fire its timers
+// and send its remaining messages.
 func (d *Driver) stepUntilIdle(now Instant) {
 	for d.node.role != Stopped {
 		d.input.Kind = Tick
@@ -384,7 +390,7 @@ func (d *Driver) stepUntilIdle(now Instant) {
 	d.dropPendingWork()
 }
 
-// dropPendingWork forgets what the driver still had to do for a node that has stopped.
+// dropPendingWork forgets what the driver still had to do for a node that has stopped or is being restarted.
 func (d *Driver) dropPendingWork() {
 	d.held.count = 0
 	d.sentCount = 0
@@ -415,7 +421,7 @@ func (d *Driver) stepOnce(now Instant, payload *Payload) {
 	d.sendMessages()
 }
 
-// submitWrites passes a step's writes to the storage, in the order that Effects gives.
+// submitWrites passes a step's writes to the storage, in the order that the comment of [Effects] specifies.
 func (d *Driver) submitWrites(payload *Payload) {
 	out := &d.effects
 	node := &d.node

@@ -3,8 +3,8 @@ package raft
 // A payload is the data that travels with a message: entries or a snapshot chunk. The node never sees payloads. The
 // driver checks the payload of each incoming message, and reads the payload of each outgoing message from the storage.
 
-// acceptPayload checks that the payload matches the message, and copies its configuration
-// or snapshot metadata into the input.
+// acceptPayload reports whether the payload matches the received message in d.input. If the payload has a configuration
+// or describes a snapshot, acceptPayload copies that information into d.input for the node.
 func (d *Driver) acceptPayload(payload *Payload) bool {
 	m := &d.input.Message
 	switch m.Kind {
@@ -52,7 +52,7 @@ func (d *Driver) acceptEntries(entries []Entry) bool {
 	return bytes == m.Bytes
 }
 
-// loadPayload reads a message's payload from the storage, and reports whether it can be sent.
+// loadPayload reads a message's payload from the storage, and reports whether the message can be sent.
 func (d *Driver) loadPayload(m *Message) bool {
 	d.payload = Payload{}
 	switch {
@@ -66,16 +66,19 @@ func (d *Driver) loadPayload(m *Message) bool {
 		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
 		d.payload.Entries = d.scratch[:1]
 	case m.Kind == FetchEntryReply:
-		// The entry may have been replaced while the reply was held, or may be damaged on this server too.
+		// The entry may have been replaced while the reply was waiting for a write, or may be damaged on this server
+		// too.
 		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
 	case m.Kind == FetchEntry && d.applied >= m.Index:
-		// The state machine has already applied the damaged entry, so a snapshot of its own can replace the entry.
+		// The state machine has already applied the damaged entry, so this server can take a snapshot that replaces the
+		// entry. Probe tells the leader not to send its own snapshot.
 		d.wantsSnapshot = true
 		m.Probe = true
 	case m.Kind == SnapshotChunk:
 		d.payload.Snapshot = &d.node.snapshot
 		d.payload.Chunk = d.storage.Chunk(m.Offset, m.Bytes)
-		// A damaged snapshot may yield a short chunk, which the peer would take for a malformed message, and stop.
+		// A damaged snapshot may yield a short chunk. Such a chunk is not sent, because the peer would consider the
+		// message malformed, and would stop.
 		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes)
 	}
 	return true
@@ -94,8 +97,9 @@ func (d *Driver) loadEntries(m *Message, first, last Index) bool {
 }
 
 // fitAppendToLoaded makes an Append describe the entries that were really loaded. There may be fewer entries than the
-// node asked for, because an entry is damaged or because the Append was Unmeasured. For an Unmeasured Append, the
-// driver later reports the result to the node with an EntriesSent input.
+// node asked for, for example because an entry is damaged, or because the node left it to the driver to choose how many
+// entries fit (see [Message.Unmeasured]). In the latter case, the driver later reports the result to the node with an
+// EntriesSent input.
 func (d *Driver) fitAppendToLoaded(m *Message) {
 	entries := d.payload.Entries
 	m.Last = m.Index + Index(len(entries))

@@ -5,8 +5,8 @@ func (d *Driver) sendMessages() {
 	term := d.node.term
 	for i := int32(0); i < d.effects.Count; i++ {
 		if reentrant && d.node.term != term {
-			// A message that was received inside Send has raised the term. The log may no longer hold what the
-			// remaining messages describe.
+			// Transport.Send has called Driver.Receive with a message that has raised the term. The log may no longer
+			// hold what the remaining messages describe.
 			return
 		}
 		d.sendWhenDurable(&d.effects.Messages[i])
@@ -22,8 +22,8 @@ func (d *Driver) sendWhenDurable(m *Message) {
 		d.send(m)
 		return
 	}
-	// A leader's term is already durable, so messages with entries are never held. If
-	// they were, the log could change before their entries are read.
+	// A leader's term is already durable, so an Append or a SnapshotChunk is never held. If such a message were held,
+	// the log or the snapshot could change before the driver reads the message's payload.
 	assert(m.Kind != Append && m.Kind != SnapshotChunk, "entries were about to leave before their term was durable")
 	d.held.add(m)
 }
@@ -46,8 +46,8 @@ func (h *heldMessages) add(m *Message) {
 }
 
 // dropOlderReply makes room for the acknowledgement m by dropping an older acknowledgement that m supersedes, and
-// reports whether it has dropped one. It is rarely needed, and inlining would cost 216 bytes of a microcontroller's
-// flash.
+// reports whether there was such a message. The function is rarely needed, and inlining would cost 216 bytes of a
+// microcontroller's flash.
 //
 //go:noinline
 func (h *heldMessages) dropOlderReply(m *Message) bool {
@@ -70,8 +70,8 @@ func (h *heldMessages) dropOlderReply(m *Message) bool {
 func (d *Driver) releaseHeld() {
 	h := &d.held
 	if reentrant && h.releasing {
-		// This call comes from inside Transport.Send. The message that is being sent is still in the queue, and would
-		// be sent twice.
+		// An outer call of releaseHeld is in Transport.Send, which has called Driver.Receive. The message that is being
+		// sent is still in the queue, so continuing would send that message twice.
 		return
 	}
 	if d.failure != OK {
@@ -105,13 +105,14 @@ func (d *Driver) send(m *Message) {
 // needs.
 type interruptedSend struct {
 	input   Input
-	effects Effects  // these hold the messages that the outer step has not sent yet
+	effects Effects  // the outer step's effects, including the messages that it has not sent yet
 	place   *Message // the argument of Send, which the transport may read again after Receive
 	message Message  // the message to which place pointed
 	term    Term     // the node's term before the inner call
 }
 
-// receiveReentrant handles a Receive from inside Transport.Send.
+// receiveReentrant handles a call of Receive from inside Transport.Send. It saves the state of the step that is
+// sending, handles the message m, and then restores that state.
 func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
 	outer := interruptedSend{
 		input:   d.input,
@@ -126,7 +127,8 @@ func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
 	return refusal
 }
 
-// resumeSend restores the outer step and the arguments of its Send.
+// resumeSend restores the step that a call of Receive has interrupted, and the message and payload that the step had
+// passed to Transport.Send.
 func (d *Driver) resumeSend(outer *interruptedSend) {
 	d.input = outer.input
 	d.effects = outer.effects

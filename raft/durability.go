@@ -20,7 +20,7 @@ type writeProgress struct {
 	issued       uint64  // the number of the last write that the node has requested
 	persisted    uint64  // the number of the last write that is known to be durable
 	hardState    uint64  // the number of the last write of the term and the vote, which every message waits for
-	pendingSince Instant // when the node began to wait for the next write to complete
+	pendingSince Instant // when the node began to wait for the oldest pending write
 	durable      Index   // the log is durable up to this index
 
 	// These fields are a queue of the pending writes that extend the log. For each write, they hold its number and the
@@ -30,8 +30,9 @@ type writeProgress struct {
 	last   [maxWrites]Index
 }
 
-// record notes that a write will make the log durable up to the index last. If the queue is full, the write replaces
-// the newest record, whose entries then count as durable a little later than they could.
+// record notes that the write with the given number will make the log durable up to the index last. If the queue is
+// full, this write replaces the newest write in the queue. The entries of the replaced write then count as durable only
+// when this write completes, which is safe.
 func (w *writeProgress) record(number uint64, last Index) {
 	if w.count < maxWrites {
 		w.count++
@@ -41,7 +42,7 @@ func (w *writeProgress) record(number uint64, last Index) {
 	w.last[newest] = last
 }
 
-// persist notes that all writes up to a number are durable.
+// persist notes that all writes up to the given number are durable, and advances the durable index accordingly.
 func (w *writeProgress) persist(number uint64) {
 	done := uint32(0)
 	for done < w.count && w.number[done] <= number {
@@ -53,8 +54,8 @@ func (w *writeProgress) persist(number uint64) {
 	w.count -= done
 }
 
-// truncateAfter notes that the entries after an index have been removed or replaced, so that no earlier write can make
-// their replacements count as durable.
+// truncateAfter notes that the entries after the given index have been removed or replaced, so that no earlier write
+// can make their replacements count as durable.
 func (w *writeProgress) truncateAfter(index Index) {
 	w.durable = min(w.durable, index)
 	for i := range w.last {
@@ -62,8 +63,8 @@ func (w *writeProgress) truncateAfter(index Index) {
 	}
 }
 
-// writeNumberFor returns the number of the write that makes the log durable up to an index, or 0 if the log is already
-// durable that far.
+// writeNumberFor returns the number of the write that makes the log durable up to the given index, or 0 if the log is
+// already durable that far.
 func (w *writeProgress) writeNumberFor(index Index) uint64 {
 	for i := uint32(0); i < w.count && index > w.durable; i++ {
 		if w.last[i] >= index {
@@ -95,15 +96,16 @@ func (n *Node) saveHardState(out *Effects) {
 	n.writes.hardState = n.nextWrite()
 }
 
-// canAppendTerm reports whether the table of term runs can take entries of a term. A full table makes room by dropping
-// its first run, while the storage keeps that run's entries. A restart rebuilds the table from the storage and has to
-// drop the same run, so the run must be durable as well as committed.
+// canAppendTerm reports whether the node's table of term runs (see [termRuns]) can take entries of the given term. A
+// full table makes room by dropping its first run, while the storage keeps that run's entries. A restart rebuilds the
+// table from the storage and has to drop the same run, so the run must be durable as well as committed.
 func (n *Node) canAppendTerm(term Term) bool {
 	return n.log.canAppendTerm(term, min(n.commit, n.writes.durable))
 }
 
-// saveCommit requests a write of the commit index if the table of term runs is full. The next term will drop the first
-// run, and a restart can drop that run only if the stored commit index covers it. No message waits for this write.
+// saveCommit requests a write of the commit index if the table of term runs (see [termRuns]) is full. The first entry
+// of the next term will push the oldest run out of the table, and a restart can drop that run too only if the stored
+// commit index covers it. No message waits for this write.
 func (n *Node) saveCommit(out *Effects) {
 	if n.log.count == MaxTermRuns && !out.SaveHardState {
 		out.SaveHardState = true
@@ -131,8 +133,8 @@ func (n *Node) append(last Index, term Term, kind EntryKind, bytes uint32, out *
 	n.writes.record(n.nextWrite(), last)
 }
 
-// handlePersisted records that all writes up to a number are durable. Only then does a
-// leader count its own entries, and a candidate its own vote.
+// handlePersisted records that all writes up to in.Number are durable. A leader counts its own copy of an entry towards
+// a commit only once that copy is durable, and a candidate counts its own vote only once that vote is durable.
 func (n *Node) handlePersisted(in *Input, out *Effects) {
 	assert(in.Number <= n.writes.issued, "a write is durable that was never made")
 	if n.storingVote() && in.Number >= n.writes.hardState {

@@ -1,7 +1,7 @@
 package raft
 
 // heartbeat holds a leader's heartbeat rounds. In a round, the leader sends a Heartbeat to every peer, and each peer
-// echoes the round's number in its reply. A round is confirmed once a quorum has echoed it, which proves that no other
+// echoes the round's number in its reply. A round is confirmed once a quorum has echoed it, which proves that no newer
 // leader had been elected when the round began. Linearizable reads and leases rely on that proof (§6.4).
 type heartbeat struct {
 	deadline   Instant // when to start the next round
@@ -10,8 +10,8 @@ type heartbeat struct {
 	confirmed  uint64  // the number of the latest confirmed round
 
 	// For each slot, echoedRound is the latest round that the member has echoed in this term, and echoedStart is the
-	// start time of the latest round for which the member supports a lease. These fields are not in the type peer,
-	// because quorumValue takes an array.
+	// start time of the latest round that the member has echoed without rejecting the leader's read lease. These fields
+	// are not in the type peer, because quorumValue takes an array.
 	echoedRound [MaxMembers]uint64
 	echoedStart [MaxMembers]uint64
 }
@@ -19,9 +19,10 @@ type heartbeat struct {
 // handleHeartbeatTimeout does the leader's periodic work, and starts a round of heartbeats.
 //
 // A leader that has not heard from a quorum for an election timeout steps down, so that its clients try another server
-// (CheckQuorum, §6.2). A leader transfers leadership if a voter has a much faster disk, or if a whole heartbeat
-// interval was not enough to repair a damaged entry. The leader also retries what may have been lost or postponed: the
-// next phase of a membership change, the request for a damaged entry, and TimeoutNow.
+// (CheckQuorum, §6.2). A leader transfers leadership if its disk has stalled or is much slower than a voter's disk (see
+// [Node.fitterVoters]), or if a whole heartbeat interval was not enough to repair a damaged entry. The leader also
+// retries what may have been lost or postponed: the next phase of a membership change, the request for a damaged entry,
+// and TimeoutNow.
 func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
 	if !n.config.Quorum(n.inContact()) {
@@ -68,8 +69,8 @@ func (n *Node) beginRound() {
 	n.confirmRounds()
 }
 
-// sendHeartbeat sends the current round to a peer. A heartbeat has no consistency check, so its commit index is capped
-// at the peer's match index. In these logs, each number is the term of an entry:
+// sendHeartbeat sends a Heartbeat of the current round to the peer in the given slot. A heartbeat has no consistency
+// check, so its commit index is capped at the peer's match index. In these logs, each number is the term of an entry:
 //
 //	index     1 2 3
 //	leader    1 1 3   commit index 3
@@ -92,7 +93,8 @@ func (n *Node) sendHeartbeat(slot int, out *Effects) {
 // follower's log, so that the leader can detect lost entries and lost acknowledgements.
 func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	m := &in.Message
-	// The commit index is capped at what this node has acknowledged, so a shorter log means that it has lost entries.
+	// The leader caps a heartbeat's commit index at the last entry that this node has acknowledged. If the log ends
+	// before that index, the node has lost entries.
 	if m.Commit > n.log.last {
 		n.stopDiverged(m.Commit, m.Term, out)
 		return
@@ -120,8 +122,7 @@ func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	n.fetchDamaged(in, out)
 }
 
-// receiveHeartbeatReply records that a peer acknowledged a round, and retransmits what
-// the peer is missing.
+// receiveHeartbeatReply records that a peer has echoed a heartbeat round, and retransmits what the peer is missing.
 func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	m := &in.Message
 	bit := n.findPeer(m.From)
@@ -152,18 +153,20 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	if isPrefix {
 		n.advanceMatch(slot, m.Index, false, in, out)
 	}
-	// Only a heartbeat that was sent after the last Append or chunk, and did not overtake it, can reveal a loss.
+	// The reply can reveal a loss only if its heartbeat was sent after the last Append or snapshot chunk, and did not
+	// overtake that message on the way. The transport reports such overtaking in m.Probe.
 	if m.Round > p.sentInRound && !m.Probe {
 		n.retransmit(slot, m.Last, isPrefix)
 	}
 }
 
 // retransmit recovers from lost messages. There is no retransmission timer: the peer has answered a heartbeat that was
-// sent after the leader's last Append or chunk, so whatever the peer still lacks is presumed lost. The peer's log ends
-// at last.
+// sent after the leader's last Append or chunk, so whatever the peer still lacks is presumed lost. The parameter last
+// is the index of the peer's last entry, and isPrefix says whether the peer's log is known to be a prefix of the
+// leader's log.
 //
-// If the peer's log is a prefix of the leader's, only the entries after last are sent again. Any unacknowledged entries
-// up to last have arrived, and are waiting for the peer's disk.
+// If isPrefix is true, only the entries after the peer's last entry are sent again. Any earlier entries that are
+// unacknowledged have arrived, and are waiting for the peer's disk.
 func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 	p := &n.peers[slot]
 	switch {
@@ -174,8 +177,8 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 			p.stream(last + 1)
 		}
 	case p.mode != streaming:
-		// The probe or the chunks were lost. If the peer dropped chunks for lack of space, it would drop a whole window
-		// of chunks again, so it gets one chunk at a time.
+		// The probing Append or the snapshot chunks were lost. The peer may have dropped the chunks for lack of space,
+		// and would then drop several chunks again, so the leader now sends one chunk at a time.
 		p.oneAtATime = p.oneAtATime || p.inflightBytes != 0
 		p.paused = false
 		p.inflightBytes = 0
@@ -203,8 +206,9 @@ func (n *Node) confirmRounds() {
 	}
 }
 
-// leaseEnd returns the time before which no other leader can be elected (§6.4.1), or 0 if no quorum has supported a
-// lease in this term. A follower that echoes a round promises not to vote for a while after it received the heartbeat.
+// leaseEnd returns the end of the leader's read lease (§6.4.1), or 0 if no quorum has granted a lease in this term.
+// Until that time, no other leader can be elected, except through a leadership transfer. That is because a follower
+// that echoes a round promises not to vote for a while after it received the heartbeat.
 //
 // The lease is counted from the start of the round, and not from the arrival of the replies. A reply may have been
 // delayed for any length of time, so the leader only knows that the promise was made after the round began.

@@ -2,8 +2,8 @@ package raft
 
 // Clock is a node's source of time and randomness.
 type Clock interface {
-	// Now is monotonic. A counter that wraps, such as a 32-bit one, must be extended to
-	// 64 bits: if time goes back, the node's timers stand still and its lease does not end.
+	// Now returns the current time, which must never decrease. A counter that wraps, such as a 32-bit one, must be
+	// extended to 64 bits: if time goes back, the node's timers stand still and its read lease does not end.
 	Now() Instant
 	// Jitter returns a uniformly random duration below limit. It is the core's only source of randomness, and sets the
 	// next election timeout (§3.4), picks the peer to ask for a damaged entry, and seeds the numbers of ReadIndex
@@ -13,8 +13,8 @@ type Clock interface {
 	// the vote. They must also differ between starts. A node that restarts with the same jitter and time reuses its
 	// request numbers, so a delayed reply could make a linearizable read stale.
 	Jitter(limit Duration) Duration
-	// CountsSuspendedTime reports whether Now advances while the machine is suspended, as
-	// CLOCK_BOOTTIME does. Leases need it.
+	// CountsSuspendedTime reports whether Now advances while the machine is suspended, as CLOCK_BOOTTIME does.
+	// [Settings.LeaseReads] requires such a clock.
 	CountsSuspendedTime() bool
 }
 
@@ -27,7 +27,7 @@ type Transport interface {
 	// The only Driver method that Send may call is Receive, as when all servers are in one process, although a queue
 	// between the servers keeps the stack shorter. After such a call, read both arguments again, because the driver has
 	// reloaded the payload, or has replaced a message that is out of date. On a microcontroller, and with the build tag
-	// driftless_board, Send may call no Driver method, and Receive panics if it does.
+	// driftless_board, Send must not call any Driver method, and a call of Receive from Send panics.
 	Send(*Message, *Payload)
 }
 
@@ -57,7 +57,8 @@ const (
 	// WriteInstallKeepLog makes Snapshot, which has been received in chunks, the current snapshot, and keeps the log.
 	WriteInstallKeepLog
 	// WriteRepair restores the data of a damaged entry from Entries[0]. The store still knows the entry's index and
-	// term, and ignores data that differs from the data that it has lost.
+	// term. It ignores the write if the new data differs from the lost data, which it can tell from a checksum, for
+	// example.
 	WriteRepair
 )
 
@@ -92,11 +93,12 @@ type Storage interface {
 	// Stored fills in what the store holds, durable or not. An empty store
 	// fills in zeros.
 	Stored(*Stored)
-	// Header returns the term, kind and data size of the entry at an index, or false if there is no such entry. The
-	// driver may take false to mean that the entry is compacted, so after a read error, Durable must report a failure.
+	// Header returns the term, kind and data size of the entry at the given index, or false if there is no such entry.
+	// The driver may take false to mean that the entry is compacted, so if Header fails because of a read error,
+	// Durable must report a failure.
 	Header(Index) (Term, EntryKind, uint32, bool)
-	// Configuration fills in the configuration of the ConfigurationChange entry at an index. It returns false if there
-	// is no such entry.
+	// Configuration fills in the configuration of the ConfigurationChange entry at the given index. It returns false if
+	// there is no such entry.
 	Configuration(Index, *Configuration) bool
 	// Entries reads the entries from first to last, or as many as fit, into the slice, and returns their number. It
 	// returns 0 if the store does not hold the entry at first.
@@ -114,11 +116,13 @@ type Storage interface {
 	// Write starts a write. It must not keep the pointer, or anything it points to, after
 	// it returns.
 	Write(*Write)
-	// Durable returns the highest number such that the write with that number and all earlier writes will survive a
-	// crash, and the code OK. Once a write or a sync has failed, it must always return another code. The node then
-	// stops, because cached data cannot be trusted after a failed sync.
+	// Durable returns the highest [Write.Number] such that this write and all earlier writes will survive a crash. The
+	// second result is OK as long as the store works. Once a write or a sync has failed, every later call must return
+	// an error code, such as [StorageFailed]. The node then stops, because cached data cannot be trusted after a failed
+	// sync.
 	//
-	// The numbers are on the same scale as [Stored.Written]. A store that restarts Written at zero when it is opened
-	// must restart the result of Durable at zero too.
+	// The driver numbers new writes from [Stored.Written] + 1 on, and compares those numbers with the result of
+	// Durable. So a store that restarts Written at zero when it is opened must restart the result of Durable at zero
+	// too.
 	Durable() (uint64, Code)
 }

@@ -10,7 +10,7 @@ package raft
 //	term   1 2 2 2 3 5 5
 //	       ^ base      ^ last
 type termRuns struct {
-	base     Index              // the index just before the first run; the entries up to here are compacted or forgotten
+	base     Index              // the index just before the first run; earlier runs were compacted, or dropped from a full table
 	baseTerm Term               // the term of the entry at base
 	last     Index              // the index of the last entry, or base if there are no runs
 	count    uint32             // the number of runs
@@ -36,7 +36,7 @@ func (t *termRuns) lastTerm() Term {
 	return t.term[t.count-1]
 }
 
-// termRunOf returns the position in the table of the run that holds an index, which must be in (base, last].
+// termRunOf returns the position in the table of the run that holds the given index, which must be in (base, last].
 func (t *termRuns) termRunOf(index Index) uint32 {
 	if t.first[t.count-1] <= index { // Most lookups are for the newest run, and need no binary search.
 		return t.count - 1
@@ -53,7 +53,7 @@ func (t *termRuns) termRunOf(index Index) uint32 {
 	return low
 }
 
-// termAt returns the term of the entry at an index. It returns false if the index is before base or after last.
+// termAt returns the term of the entry at the given index. It returns false if the index is before base or after last.
 func (t *termRuns) termAt(index Index) (Term, bool) {
 	switch {
 	case index > t.last || index < t.base:
@@ -64,7 +64,7 @@ func (t *termRuns) termAt(index Index) (Term, bool) {
 	return t.term[t.termRunOf(index)], true
 }
 
-// runEnd is the last index of the run that holds an index in (base, last].
+// runEnd returns the last index of the run that holds the given index, which must be in (base, last].
 func (t *termRuns) runEnd(index Index) Index {
 	run := t.termRunOf(index)
 	if run+1 == t.count {
@@ -73,14 +73,14 @@ func (t *termRuns) runEnd(index Index) Index {
 	return t.first[run+1] - 1
 }
 
-// canAppendTerm reports whether the table can take entries of a term: it has a free place, or the entries continue the
-// last run, or the first run is committed and can be dropped.
+// canAppendTerm reports whether the table can take entries of the given term: the table has a free place, or the
+// entries continue the last run, or the first run ends at or before the index commit and can be dropped.
 func (t *termRuns) canAppendTerm(term Term, commit Index) bool {
 	return t.count < MaxTermRuns || t.lastTerm() == term || t.runEnd(t.first[0]) <= commit
 }
 
 // extend appends entries of one term, up to the index last. If they need a new run and the table is full, extend drops
-// the first run, which the caller must have checked with canAppendTerm.
+// the first run. The caller must have checked with canAppendTerm that this is allowed.
 func (t *termRuns) extend(last Index, term Term) {
 	assert(last > t.last && term >= t.lastTerm(), "the log's terms would be out of order")
 	if t.count == 0 || t.term[t.count-1] != term {
@@ -94,7 +94,7 @@ func (t *termRuns) extend(last Index, term Term) {
 	t.last = last
 }
 
-// truncate removes the entries from an index on. The index must be above base.
+// truncate removes the entry at the index from, which must be above base, and all later entries.
 func (t *termRuns) truncate(from Index) {
 	for t.count > 0 && t.first[t.count-1] >= from {
 		t.count--
@@ -104,7 +104,8 @@ func (t *termRuns) truncate(from Index) {
 	t.last = from - 1
 }
 
-// compact forgets the entries up to an index in (base, last].
+// compact removes the entries from the start of the table up to and including the index through, which must be in
+// (base, last] and becomes the new base.
 func (t *termRuns) compact(through Index) {
 	run := t.termRunOf(through)
 	term := t.term[run]

@@ -4,14 +4,15 @@ package raft
 // committed (§4.1). The node remembers the previous configuration, in case the entry is truncated.
 func (n *Node) useConfiguration(c *Configuration, index Index) {
 	n.previousConfig = n.config
-	// A leader appends a configuration only after the previous configuration is committed.
+	// The previous configuration must be committed, because a leader appends no new configuration before then.
 	n.learnCommit(n.previousConfig.index)
 	n.config = configEntry{index, *c}
 	n.selfSlot = n.config.Find(n.self)
 }
 
-// rollBackConfiguration returns to the previous configuration if a truncation removes the newest configuration (§4.1).
-// The previous configuration is committed, so the node never has to go back further.
+// rollBackConfiguration returns to the previous configuration if the newest configuration's entry is at or after the
+// index from, where the log is being truncated (§4.1). The previous configuration is committed, so the node never has
+// to go back further.
 func (n *Node) rollBackConfiguration(from Index) {
 	if n.config.index >= from {
 		n.config = n.previousConfig
@@ -51,7 +52,8 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 		out.Refusal = refusal
 		return
 	}
-	// A configuration takes effect at once, so without a live quorum not even its reversal could be committed.
+	// A configuration takes effect at once. If too few of its voters are alive to form a quorum, the cluster could
+	// commit nothing more, not even a change back to the old configuration.
 	if !next.Quorum(n.responsive()) {
 		n.refuse(NoQuorum, out)
 		return
@@ -59,8 +61,9 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 	n.appendConfiguration(&next, out)
 }
 
-// responsive returns the members that are known to be alive. It differs from inContact by leaving out the peers that
-// have not yet acknowledged anything in this term, which a new leader only presumes to be in contact.
+// responsive returns the leader and the peers that it has really heard from within the last election timeout. Unlike
+// inContact, it leaves out the peers that have not yet acknowledged anything in this term, which a new leader only
+// presumes to be alive.
 func (n *Node) responsive() MemberSet {
 	set := n.inContact()
 	for rest := set &^ n.selfSlot; rest != 0; rest &= rest - 1 {
@@ -107,9 +110,9 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	return Refusal{}
 }
 
-// caughtUp reports whether the member whose slot is in bit is a learner that can become a voter without stalling the
+// caughtUp reports whether the only member of the set bit is a learner that can become a voter without stalling the
 // cluster (§4.2.1). The learner must have replied within an election timeout, and must either have all committed
-// entries or be keeping up with the leader.
+// entries or be storing new entries about as fast as the leader appends them (see [pace]).
 func (n *Node) caughtUp(bit MemberSet) bool {
 	p := &n.peers[bit.lowest()]
 	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || (p.pace.keepsUp && !p.full))
@@ -128,16 +131,16 @@ func (n *Node) appendConfiguration(next *Configuration, out *Effects) {
 
 // configurationCommitted continues a membership change once the newest configuration is committed. The leader leaves a
 // joint configuration automatically (§4.3). If the leader is no longer a voter after that, it starts a heartbeat round
-// that tells the others of the commit, and stepDownIfRemoved waits for that round.
+// that tells its peers of the commit, and stepDownIfRemoved makes it step down once a quorum has echoed that round.
 func (n *Node) configurationCommitted(out *Effects) {
 	if n.config.index > n.commit {
 		return
 	}
 	if n.config.Outgoing != 0 {
 		switch {
-		case n.logFull: // handleHeartbeatTimeout tries again.
+		case n.logFull: // The next heartbeat timeout tries again to leave the joint configuration.
 			n.makeRoom(out)
-		case out.AppendFirst == 0: // A step can append only once.
+		case out.AppendFirst == 0: // A step can append only once, so otherwise this is left to a later step.
 			n.leaveJoint(out)
 		}
 		return
@@ -149,7 +152,8 @@ func (n *Node) configurationCommitted(out *Effects) {
 	}
 }
 
-// leaveJoint appends the new configuration on its own, C_new, and frees the slots of the members that have left.
+// leaveJoint ends a joint configuration. It appends C_new, the configuration without the outgoing voters, and frees the
+// slots of the members that have left.
 func (n *Node) leaveJoint(out *Effects) {
 	next := n.config.Configuration
 	next.Outgoing = 0

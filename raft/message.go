@@ -24,8 +24,8 @@ const (
 	FetchEntryReply
 )
 
-// Message is one message between two members. Every kind uses Cluster, From, To and Term. The other fields depend on
-// the kind, and are zero if they are not listed for that kind:
+// Message is one message between two members. Every kind uses Cluster, From, To, Term and After. The other fields
+// depend on the kind, and are zero if they are not listed for that kind:
 //
 //	PreVote, Vote   Index, LogTerm   lastLogIndex, lastLogTerm
 //	                Force            Vote only: the election is part of a leadership transfer
@@ -45,7 +45,7 @@ const (
 //	                Commit           leaderCommit, capped at the peer's match index
 //	                Offset           with leases: how long the follower must not vote, in nanoseconds
 //	HeartbeatReply  Round, Stamp     copied from the Heartbeat
-//	                Index            the follower's last durable index
+//	                Index            the follower's last durable index, not counting damaged entries
 //	                Last, LogTerm    the follower's last entry, durable or not
 //	                Full             the follower's log has no room
 //	                Reject           the follower might vote sooner than Offset asks
@@ -57,7 +57,7 @@ const (
 //	                Offset           the position of the next chunk to send
 //	ReadIndex       Round            the follower's number for the request
 //	ReadIndexReply  Round, Index     the request's number, and the read index
-//	                Reject           the sender is not this follower's leader
+//	                Reject           the sender is not the leader, or does not know the follower
 //	FetchEntry      Index, LogTerm   the damaged entry
 //	                Probe            do not send a snapshot instead
 //	FetchEntryReply Index, LogTerm   the entry, whose size is Bytes
@@ -73,7 +73,8 @@ type Message struct {
 	Reject bool
 	// Full reports that the follower's log is out of room.
 	Full bool
-	// Force overrides leader stickiness: the leader asked for this election (§3.10).
+	// Force marks a Vote for an election that the leader has asked for, in a leadership transfer (§3.10). A server may
+	// grant such a vote even if it has just heard from the leader.
 	Force bool
 	// Probe has a different meaning in each of three kinds of messages:
 	//
@@ -85,11 +86,11 @@ type Message struct {
 	//   - In a FetchEntry, it tells a leader that has compacted the entry not to send its snapshot, because the sender
 	//     has already applied the entry and can take a snapshot itself.
 	Probe bool
-	// Configured marks an Append whose last entry is a ConfigurationChange.
+	// Configured marks an Append whose last entry is a [ConfigurationChange].
 	Configured bool
-	// Unmeasured marks an Append for which the node could not work out how many entries fit, as when a follower is
-	// catching up on old entries. The driver reads as many entries as fit, clears the flag before it sends the message,
-	// and tells the node what it has sent with an EntriesSent input.
+	// Unmeasured marks an Append for which the node could not work out how many entries fit into the message, for
+	// example because it no longer knows the sizes of committed entries. The driver reads as many entries as fit,
+	// clears the flag before it sends the message, and tells the node what it has sent with an [EntriesSent] input.
 	Unmeasured bool
 
 	// Bytes is the size of the entries' data, or of the snapshot chunk.
@@ -126,8 +127,8 @@ type Message struct {
 	After uint64
 }
 
-// Payload is the data that accompanies a message. It is valid until the call it is passed
-// to returns.
+// Payload is the data that accompanies a message. When a payload is passed to a function, it is valid only until that
+// function returns.
 type Payload struct {
 	Entries  []Entry   // the entries of an Append or a FetchEntryReply
 	Snapshot *Snapshot // the snapshot to which a SnapshotChunk belongs

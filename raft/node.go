@@ -6,7 +6,7 @@ package raft
 // The large tables come last, because a microcontroller needs less code to reach a field at a small offset.
 type Node struct {
 	role     Role
-	stopCode Code      // why the role is Stopped
+	stopCode Code      // why the node has stopped, or OK while it is running
 	logFull  bool      // the storage had no room for another entry at the start of this step
 	selfSlot MemberSet // the set that holds only the node's own slot in config, or is empty if the node is not a member
 	now      Instant   // the time of the current step
@@ -32,7 +32,7 @@ type Node struct {
 	incoming   incomingSnapshot
 
 	leadership       leadership
-	transferDeadline Instant // when to abort the leadership transfer; never, if there is no transfer
+	transferDeadline Instant // when to abort the leadership transfer, or the constant never if there is no transfer
 	heartbeat        heartbeat
 
 	uncommitted uncommittedSizes
@@ -45,8 +45,9 @@ type leadership struct {
 	termStart      Index  // the index of the no-op with which the leader begins its term
 	transferTarget Member // the voter to which leadership is being transferred, or zero
 
-	// Each of these sets holds the peers to which the leader owes one kind of message: the new commit index, entries or
-	// snapshot chunks, a Heartbeat, a ReadIndexReply, or TimeoutNow. See sendOwed.
+	// Each of these sets holds the peers to which the leader owes, that is, still has to send, one kind of message. In
+	// order, they are for the new commit index, entries or snapshot chunks, a Heartbeat, a ReadIndexReply, and
+	// TimeoutNow. [Node.sendOwed] sends these messages at the end of each step.
 	commitOwed     MemberSet
 	entriesOwed    MemberSet
 	heartbeatOwed  MemberSet
@@ -55,9 +56,9 @@ type leadership struct {
 
 	timeoutNowSent bool   // TimeoutNow may have been sent in this term, which rules out lease reads
 	readWaiting    bool   // a read waits for the next heartbeat round to begin
-	fetching       bool   // the leader already had a damaged entry at the last heartbeat timeout
-	removed        bool   // the leader's own removal is committed
-	removalRound   uint64 // the heartbeat round that announces the removal
+	fetching       bool   // at the last heartbeat timeout, the leader had a damaged entry to fetch from a peer
+	removed        bool   // a configuration in which the leader is not a voter has been committed
+	removalRound   uint64 // the heartbeat round that tells the peers that the leader's removal is committed
 }
 
 // never is a deadline that is never reached.
@@ -96,8 +97,9 @@ func (n *Node) Configuration() (*Configuration, Index) {
 	return &n.config.Configuration, n.config.index
 }
 
-// Match returns the leader's matchIndex for the member in a slot: up to that index, the member's log is durable and
-// matches the leader's log. It returns 0 if nothing is known about the member's log, or if the node is not the leader.
+// Match returns the leader's matchIndex for the member in the given slot of the configuration: up to that index, the
+// member's log is durable and matches the leader's log. It returns 0 if nothing is known about the member's log, or if
+// the node is not the leader.
 func (n *Node) Match(slot int) Index {
 	if n.role != Leader {
 		return 0
@@ -105,7 +107,7 @@ func (n *Node) Match(slot int) Index {
 	return n.match(slot)
 }
 
-// Step handles one input at time now and fills in the effects to carry out. If now is
+// Step handles the input in at the time now, and fills out with the effects that the caller must carry out. If now is
 // earlier than in a previous step, the node keeps the later time.
 func (n *Node) Step(now Instant, in *Input, out *Effects) {
 	out.reset(n.writes.issued + 1)
@@ -187,13 +189,13 @@ func (n *Node) stop(code Code) {
 // a committed entry. Some server has then lost or corrupted its state. Continuing could spread the damage, so the node
 // writes and sends nothing, and an operator should investigate.
 func (n *Node) stopDiverged(index Index, term Term, out *Effects) {
-	n.writes.issued = out.FirstWrite - 1 // Cancel the writes of this step, such as that of a higher term.
+	n.writes.issued = out.FirstWrite - 1 // Cancel this step's writes, for example the write of a new term.
 	out.reset(out.FirstWrite)
 	out.Refusal = Refusal{Code: Diverged, Node: n.self.ID, Index: index, Term: term}
 	n.stop(Diverged)
 }
 
-// after returns the time that is d later than the current step.
+// after returns the time of the current step plus d.
 func (n *Node) after(d Duration) Instant { return n.now + Instant(d) }
 
 // since returns how much time has passed between t and the current step.

@@ -10,9 +10,9 @@ package raft
 // A round ends when the peer has durably stored all the entries that the leader had when the round began. Times are
 // counted in heartbeat intervals, so that measuring adds no work for each entry.
 type pace struct {
-	goal    Index  // the match index at which the current round ends
-	waited  uint16 // how long the current round has lasted
-	took    uint16 // how long recent rounds took; after a faster round, the value falls by at most half
+	goal    Index  // the current catch-up round ends when the peer's match index reaches this index
+	waited  uint16 // how many heartbeat intervals the current round has lasted
+	took    uint16 // how many heartbeat intervals recent rounds took; a faster round lowers the value by at most half
 	idle    bool   // the current round has no new entries, so it says nothing about the peer's speed
 	keepsUp bool   // the last round was shorter than an election timeout, or about as long as the rounds before
 }
@@ -33,7 +33,7 @@ func (n *Node) measurePeers() {
 }
 
 // update accounts for one more heartbeat interval, given the peer's match index and the leader's last index. If the
-// peer has reached the goal, the next round begins.
+// peer has reached p.goal, the next catch-up round begins.
 func (p *pace) update(match, last Index, s *Settings) {
 	waited := Duration(p.waited) * s.Heartbeat
 	short := waited < s.ElectionTimeout
@@ -49,8 +49,9 @@ func (p *pace) update(match, last Index, s *Settings) {
 		// A round that lasted this long was an outage, which says nothing about the peer's usual speed.
 		p.took = 0
 	} else if !p.idle && p.goal != 0 {
-		// While the rounds get much shorter, the peer is still catching up. If they get much longer, it is falling
-		// behind.
+		// The peer keeps up if the round was short, or took about as long as earlier rounds. A long round that is much
+		// faster than earlier rounds means that the peer is still catching up, and a much slower round means that the
+		// peer is falling behind.
 		p.keepsUp = short || (p.waited > p.took/2 && p.waited-p.waited/4 <= p.took)
 		p.took = max(p.waited, p.took/2)
 	}
@@ -59,8 +60,8 @@ func (p *pace) update(match, last Index, s *Settings) {
 	p.waited = 0
 }
 
-// Lag estimates how long the peer in a slot takes to store the leader's entries. The result is a whole number of
-// heartbeat intervals, and stops growing at about [Settings.StallTimeout]. It is 0 without that setting, for the
+// Lag estimates how long the peer in the given slot takes to store the leader's entries. The result is a whole number
+// of heartbeat intervals, and stops growing at about [Settings.StallTimeout]. It is 0 without that setting, for the
 // leader's own slot, and if the node is not the leader.
 func (n *Node) Lag(slot int) Duration {
 	if n.role != Leader {
@@ -82,8 +83,8 @@ func (n *Node) diskWait() Duration {
 func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeout }
 
 // fitterVoters returns the voters whose disks are so much faster than the leader's disk that they should lead instead.
-// The set is empty while the leader has waited for its disk for less than an election timeout, and holds every slot
-// once the leader's disk has stalled.
+// The set is empty while the leader has waited for its disk for less than an election timeout, and after that holds
+// every slot if the wait has reached Settings.StallTimeout, or if that setting is 0.
 func (n *Node) fitterVoters() MemberSet {
 	wait := n.diskWait()
 	switch {
@@ -101,23 +102,25 @@ func (n *Node) fitterVoters() MemberSet {
 	return set
 }
 
-// storingVote reports whether the node should neither start nor answer a pre-vote, because its term or vote is not
-// durable yet. An election is then under way. The node's messages would wait for the same write as its vote, so they
-// would start the next election just as the current election ends.
+// storingVote reports whether the rules for slow disks are enabled and the node's term or vote is not durable yet. An
+// election is then under way, so the node neither starts nor answers a pre-vote. Its pre-vote messages would be held
+// until the same write completes, and would start the next election just as the current election ends.
 func (n *Node) storingVote() bool {
 	return n.toleratesSlowness() && n.writes.persisted < n.writes.hardState
 }
 
 // allowForSlowVotes restarts the election timer once the node's term and vote are durable, unless a leader is known. It
-// adds twice the time that the write took, because the other voters may need as long to store their votes, and may have
-// to finish an earlier write first.
+// extends the timeout by twice the time that the write took, because the other voters may need as long to store their
+// votes, and may have to finish an earlier write first.
 func (n *Node) allowForSlowVotes() {
 	if n.leader != (Member{}) {
 		return
 	}
 	due := n.after(n.election.timeout)
 	if n.election.succession == takingTurn {
-		// The followers got their hints at the same time, so a split vote is likely, and is retried sooner.
+		// This election began with a hint that the leader is gone (see succession.go). The followers got that hint at
+		// about the same time, so a split vote is likely. The node therefore campaigns again after about half a
+		// heartbeat interval, instead of after a whole election timeout.
 		due = n.secondTurn()
 	}
 	n.election.deadline = due + Instant(2*min(n.diskWait(), n.settings.StallTimeout))

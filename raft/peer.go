@@ -17,19 +17,19 @@ type peer struct {
 	commitSent     Index   // the highest commit index that the leader has sent to the peer
 	snapshotOffset uint64  // the offset of the first snapshot chunk that the peer has not acknowledged
 	lastContact    Instant // when the peer last replied
-	sentInRound    uint64  // the latest heartbeat round at the time when the last Append or chunk was sent
+	sentInRound    uint64  // the heartbeat round during which the last Append or snapshot chunk was sent
 
 	pace pace
 
 	readRequest uint64 // the number of the peer's latest ReadIndex request
-	readRound   uint64 // the heartbeat round that must be confirmed before that request is answered, or 0
+	readRound   uint64 // the heartbeat round that a quorum must echo before readRequest is answered, or 0 if none
 
 	// These fields decide what the leader may send next.
 	mode       sendMode
-	paused     bool   // send no entries or chunks until a reply, or the driver's EntriesSent, ends the pause
+	paused     bool   // send no Appends or chunks until the peer replies, or the driver reports EntriesSent
 	full       bool   // the peer has reported that its log has no room
 	oneAtATime bool   // the peer may have dropped data for lack of room, so send single entries or chunks until it stores some
-	attempt    uint16 // how often the leader has started over with this peer, modulo 2¹⁶; sent as Message.Round
+	attempt    uint16 // counts the restarts of replication to this peer, modulo 2¹⁶, so that late replies can be recognized
 
 	// These fields track unacknowledged data, for flow control. While the leader streams, size and last are a queue of
 	// the Appends in flight. Snapshot chunks are not in that queue: they count only towards inflightBytes, and only if
@@ -40,8 +40,9 @@ type peer struct {
 	last          [maxInflight]Index  // the index of each Append's last entry
 }
 
-// resetPeer clears the progress of the member in a slot, for a new term or a new member. The peer starts out as being
-// in contact, so that a new leader has an election timeout to reach it before CheckQuorum makes the leader step down.
+// resetPeer clears the progress of the member in the given slot, for a new term or a new member. The peer starts out as
+// being in contact, so that a new leader has an election timeout to reach it before the leader steps down for lack of a
+// quorum (§6.2).
 func (n *Node) resetPeer(slot int) {
 	member := n.config.Members[slot]
 	if n.config.AllMembers()>>slot&1 == 0 {
@@ -73,7 +74,8 @@ func (n *Node) findPeer(m Member) MemberSet {
 	return 0
 }
 
-// match returns the match index of the member in a slot. For the leader itself, that is the end of its durable log.
+// match returns the match index of the member in the given slot. For the leader itself, that is the end of its durable
+// log.
 func (n *Node) match(slot int) Index {
 	if n.selfSlot>>slot&1 != 0 {
 		return n.writes.durable
@@ -95,7 +97,8 @@ func (p *peer) addInflight(last Index, bytes uint32) {
 	p.next = last + 1
 }
 
-// freeInflight removes the Appends that the peer has acknowledged, which are those that end at or before an index.
+// freeInflight removes the Appends that the peer has acknowledged, which are those that end at or before the given
+// index.
 func (p *peer) freeInflight(index Index) {
 	done := uint8(0)
 	for done < p.count && p.last[done] <= index {
@@ -105,15 +108,15 @@ func (p *peer) freeInflight(index Index) {
 	p.dropInflight(done)
 }
 
-// dropInflight forgets the oldest Appends in flight.
+// dropInflight removes the oldest count Appends from the queue of Appends in flight.
 func (p *peer) dropInflight(count uint8) {
 	dropOldest(p.size[:p.count], uint32(count))
 	dropOldest(p.last[:p.count], uint32(count))
 	p.count -= count
 }
 
-// probe starts a new attempt, in which the leader sends one Append at a time, beginning at the index next. Whatever was
-// in flight is presumed lost.
+// probe restarts replication to the peer, as a new attempt in which the leader sends one Append at a time, beginning at
+// the index next. Whatever was in flight is presumed lost.
 func (p *peer) probe(next Index) {
 	p.attempt++
 	p.mode = probing
@@ -124,13 +127,14 @@ func (p *peer) probe(next Index) {
 	p.dropInflight(p.count)
 }
 
-// stream starts a new attempt, in which the leader sends the entries from the index next on without waiting for
-// replies.
+// stream restarts replication to the peer, as a new attempt in which the leader sends the entries from the index next
+// on without waiting for replies.
 func (p *peer) stream(next Index) {
 	p.probe(next)
 	p.mode = streaming
 }
 
-// isCurrentAttempt reports whether a reply belongs to the current attempt. If a reply to an earlier attempt could start
-// a new attempt, duplicated replies would make the leader start over faster than any attempt can finish.
+// isCurrentAttempt reports whether the reply m answers a message that was sent since replication to the peer was last
+// restarted. Each restart is called an attempt. If a reply to an earlier attempt could start a new attempt, duplicated
+// replies would make the leader start over faster than any attempt can finish.
 func (p *peer) isCurrentAttempt(m *Message) bool { return m.Round == uint64(p.attempt) }

@@ -3,8 +3,9 @@ package raft
 // Fate is the outcome of a proposal.
 type Fate uint8
 
-// The outcomes of a proposal. Only Pending can turn into Committed or Superseded, so waiting does not resolve Unknown.
-// Proposing a command again is safe after Superseded. After any other outcome, the command may be applied twice.
+// The outcomes of a proposal. Waiting helps only while the outcome is Pending, because Unknown never turns into
+// Committed or Superseded. Proposing a command again is safe after Superseded. After any other outcome, a second
+// proposal may cause the command to be applied twice.
 const (
 	// Pending: the entry's index is not yet known to be committed. Even if the proposer stops waiting, the entry may
 	// still be committed later, possibly under another leader.
@@ -15,8 +16,8 @@ const (
 	// removed from this node's log is still Pending, because another server that has the entry may become leader and
 	// commit it.
 	Superseded
-	// Unknown: the index has been compacted or replaced by a snapshot, so the node no longer knows which entry was
-	// committed there. A term of 0, in which nothing can be proposed, also gives Unknown.
+	// Unknown: the node no longer knows which entry was committed at the index, for example because the entry has been
+	// compacted or replaced by a snapshot. A term of 0, in which nothing can be proposed, also gives Unknown.
 	Unknown
 )
 

@@ -26,8 +26,8 @@ type ReadPoint struct {
 	Asked bool
 	// Term is the node's term when the read began.
 	Term Term
-	// Round is the number of the heartbeat round that must be confirmed. If Asked is set, it is instead the number of
-	// the ReadIndex request that must be answered.
+	// Round is the number of the leader's round of heartbeats that a quorum must acknowledge before the read is served.
+	// If Asked is set, it is instead the number of the ReadIndex request that must be answered.
 	Round uint64
 	// Index is the lowest index that the state machine must have applied before it serves the read.
 	Index Index
@@ -50,13 +50,13 @@ const (
 // and it serves all the reads that arrived before it was started. Later reads wait for the next request.
 type followerReads struct {
 	inFlight    bool    // the latest request has no reply yet
-	requestOwed bool    // the latest request must be sent, or sent again
+	requestOwed bool    // the latest request has yet to be sent, or must be sent again
 	queued      bool    // reads are waiting for the next request
 	request     uint64  // the number of the latest request
 	requestedAt Instant // when the latest request was started
 
 	answered uint64  // the number of the latest request that the leader has answered
-	freshAt  Instant // when the answered request was started
+	freshAt  Instant // when the latest answered request was started
 	index    Index   // the read index in the leader's answer
 }
 
@@ -68,7 +68,7 @@ func (r *followerReads) cancel() {
 	r.queued = false
 }
 
-// read computes the read point for a read that starts now.
+// read starts a read, and sets out.Point to the condition that the read must wait for, or refuses the read.
 func (n *Node) read(in *Input, out *Effects) {
 	point := &out.Point
 	point.Mode = in.Mode
@@ -94,7 +94,8 @@ func (n *Node) read(in *Input, out *Effects) {
 //
 // A new leader has all committed entries in its log, but its commit index may be too low. For example, the old leader
 // commits entry 7, answers its client, and crashes before the followers learn of the commit. A read at the new leader's
-// commit index, 6, would miss that write. So until the leader's no-op is committed, reads wait for the no-op (§6.4).
+// commit index, 6, would miss that write. So reads also wait until the no-op that begins the leader's term is committed
+// (§6.4).
 func (n *Node) readIndex() Index { return max(n.commit, n.leadership.termStart) }
 
 // readAtLeader makes a read wait for a heartbeat round that starts after the read arrived (§6.4), because the leader
@@ -122,8 +123,9 @@ func (n *Node) nextRound() uint64 {
 // readByLease allows a read without a heartbeat round, as long as no other server can be the leader (§6.4.1). Otherwise
 // it refuses the read.
 //
-// A leadership transfer voids the lease, because voters don't protect the leader against the transfer's target. That
-// remains true after the transfer is aborted, since a delayed TimeoutNow can still start the election.
+// A leadership transfer voids the lease, because the followers vote for the transfer's target even while the lease
+// lasts. Once TimeoutNow may have been sent, aborting the transfer does not restore the lease, since a delayed
+// TimeoutNow can still start the election.
 func (n *Node) readByLease(out *Effects) {
 	l := &n.leadership
 	if !n.settings.LeaseReads || n.commit < l.termStart || l.timeoutNowSent || l.transferTarget != (Member{}) || n.now >= n.leaseEnd() {
@@ -157,7 +159,7 @@ func (n *Node) startReadRequest() {
 	n.reads.queued = false
 }
 
-// sendReadRequest sends the ReadIndex request, if one is owed.
+// sendReadRequest sends the follower's latest ReadIndex request to the leader, if that request is waiting to be sent.
 func (n *Node) sendReadRequest(out *Effects) {
 	if !n.reads.requestOwed || !out.canSendTo(n.leader) {
 		return
@@ -166,8 +168,8 @@ func (n *Node) sendReadRequest(out *Effects) {
 	n.send(ReadIndex, n.leader, out).Round = n.reads.request
 }
 
-// receiveReadIndex records a follower's request for a read index. As for its own reads, the leader replies only once a
-// heartbeat round that started after the request is confirmed.
+// receiveReadIndex records a follower's request for a read index. The leader replies only once a quorum has
+// acknowledged a heartbeat round that started after the request arrived, just as it does for its own reads.
 func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 	m := &in.Message
 	bit := n.findPeer(m.From)
@@ -178,23 +180,24 @@ func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 		return
 	}
 	slot := bit.lowest()
-	// The follower has repeated its request. If the request's round is already confirmed, the reply may have been lost,
-	// and is sent again. Otherwise the request simply goes on waiting.
+	// The follower has repeated its request. If a quorum has already acknowledged the heartbeat round for that request,
+	// the reply may have been lost, and is sent again. Otherwise the request simply goes on waiting.
 	if m.Round == n.peers[slot].readRequest {
 		if n.peers[slot].readRound == 0 {
 			n.leadership.readReplyOwed |= bit
 		}
 		return
 	}
-	// A reply that is still owed was confirmed for the previous request, and must not answer the new request.
+	// Cancel any unsent reply to the previous request. It would go out with the new request's number, before a
+	// heartbeat round has confirmed the leadership for the new request.
 	n.leadership.readReplyOwed &^= bit
 	n.peers[slot].readRequest = m.Round
 	n.peers[slot].readRound = n.nextRound()
 	n.confirmReadRequests()
 }
 
-// confirmReadRequests marks a reply as owed to each follower whose request has waited for a round that is now
-// confirmed.
+// confirmReadRequests schedules a ReadIndexReply for each follower whose request was waiting for a heartbeat round that
+// a quorum has now acknowledged.
 func (n *Node) confirmReadRequests() {
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
@@ -205,7 +208,7 @@ func (n *Node) confirmReadRequests() {
 	}
 }
 
-// sendReadIndexReply answers the latest ReadIndex request of the peer in a slot.
+// sendReadIndexReply answers the latest ReadIndex request of the peer in the given slot.
 func (n *Node) sendReadIndexReply(slot int, out *Effects) {
 	m := n.send(ReadIndexReply, n.peers[slot].member, out)
 	m.Round = n.peers[slot].readRequest
@@ -250,7 +253,7 @@ func (n *Node) Resolve(p *ReadPoint) (Index, ReadOutcome) {
 	return 0, ReadPending
 }
 
-// Fresh bounds the age of stale reads at a follower, from its last answered ReadIndex request. It returns a time on the
-// node's clock, and an index that covers everything that the cluster had committed by that time. Once that index is
-// applied, a stale read misses no write from before that time.
+// Fresh tells how out of date a [Stale] read at a follower can be, based on the last ReadIndex request that the leader
+// has answered. It returns a time on the node's clock, and an index that covers everything that the cluster had
+// committed by that time. Once that index is applied, a stale read misses no write from before that time.
 func (n *Node) Fresh() (Instant, Index) { return n.reads.freshAt, n.reads.index }

@@ -19,7 +19,8 @@ func (n *Node) receive(in *Input, out *Effects) {
 		n.stopDiverged(m.Index, m.Term, out)
 		return
 	}
-	// A damaged entry can be repaired by any server that has the entry, whatever that server's term is.
+	// The messages that repair a damaged entry skip the term checks, because any server that has the entry can supply
+	// it, whatever that server's term is.
 	if m.Kind == FetchEntry || m.Kind == FetchEntryReply {
 		n.dispatch(in, out)
 		return
@@ -48,7 +49,7 @@ func (m *Message) wellFormed() bool {
 	switch m.Kind {
 	case PreVote, Vote: // A candidate's entries are all from earlier terms.
 		return m.LogTerm < m.Term
-	case Append: // Terms never decrease from the preceding entry to the new entries to the sender.
+	case Append: // The new entries' term must lie between the preceding entry's term and the sender's term.
 		ordered := m.EntryTerm > 0 && m.LogTerm <= m.EntryTerm && m.EntryTerm <= m.Term
 		return (m.Last > m.Index && ordered) || (m.Last == m.Index && m.LogTerm <= m.Term)
 	case SnapshotChunk:
@@ -61,8 +62,8 @@ func (m *Message) wellFormed() bool {
 }
 
 // raiseTerm handles a message with a higher term than the node's. Normally the node adopts that term and becomes a
-// follower (§3.3); pre-votes and leader stickiness are the exceptions. It reports whether the message should be handled
-// further.
+// follower (§3.3); the exceptions are pre-votes, and vote requests that arrive while the leader seems alive (see
+// [Node.protectsLeader]). raiseTerm reports whether the message should be handled further.
 func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 	m := &in.Message
 	leader := Member{}
@@ -87,8 +88,8 @@ func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 	return true
 }
 
-// rejectStaleTerm answers a request from an older term with a rejection that carries the current term, from which a
-// deposed leader learns that it must step down. Other stale messages are dropped.
+// rejectStaleTerm handles a message from an older term. It answers the kinds listed below with a rejection that carries
+// the current term, from which a deposed leader learns that it must step down. It drops all other kinds.
 func (n *Node) rejectStaleTerm(m *Message, out *Effects) {
 	var kind MessageKind
 	switch m.Kind {
@@ -157,8 +158,9 @@ func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 	return true
 }
 
-// becomeFollower makes the node a follower in its current term or a higher term. The leader is zero if it is unknown.
-// The vote is cleared only if the term rises, because the node could otherwise vote twice in one term.
+// becomeFollower makes the node a follower in the given term, which is its current term or a higher term. The parameter
+// leader is zero if the leader is unknown. The vote is cleared only if the term rises, because the node could otherwise
+// vote twice in one term.
 func (n *Node) becomeFollower(term Term, leader Member, in *Input, out *Effects) {
 	if term > n.term {
 		n.term = term

@@ -10,38 +10,42 @@ const (
 	NotLeader
 	// NoLeader: the node knows of no leader to ask.
 	NoLeader
-	// NoRoom: the log or its table of term runs is full, except for the reserve.
+	// NoRoom: the request does not fit into the log, or into the node's table of term runs (see [MaxTermRuns]), without
+	// using [Settings.Reserve].
 	NoRoom
-	// TooMuchUncommitted: the limit on uncommitted bytes (MaxUncommittedBytes) or batches
-	// is reached. Try again when entries have committed.
+	// TooMuchUncommitted: the uncommitted entries would exceed [Settings.MaxUncommittedBytes], or too many proposals
+	// are uncommitted. Try again once some entries have been committed.
 	TooMuchUncommitted
 	// TooLarge: the proposal has more than MaxBatch entries or more than MaxMessageBytes of data, or a received Append
 	// has more than MaxBatch entries. A proposal without any entries gets this code too.
 	TooLarge
-	// Transferring: leadership is being transferred to Node.
+	// Transferring: the leader is handing over. Either it is transferring leadership to Node, or it has removed itself
+	// from the voters and is about to step down, in which case Node may be 0.
 	Transferring
-	// ChangePending: the configuration at Index is not yet committed or still
-	// joint.
+	// ChangePending: an earlier membership change is unfinished, because the configuration at Index is uncommitted or
+	// is a joint configuration.
 	ChangePending
 	// TermNotCommitted: the leader has not yet committed an entry of its term.
 	TermNotCommitted
 	// NotCaughtUp: Node cannot become a voter yet. It must first be a learner, and catch up with the leader.
 	NotCaughtUp
-	// NoSlot: MaxMembers slots are taken; remove a member first.
+	// NoSlot: adding Node would take the old and the new members together above [MaxMembers]. Remove a member first.
 	NoSlot
-	// BadConfiguration: there are no voters, or a member is duplicated or has ID 0.
+	// BadConfiguration: a requested or stored configuration is invalid, for example because it has no voters, a member
+	// is duplicated or has ID 0, or a voter is also a learner.
 	BadConfiguration
-	// NotVoter: Node is not a voter of the configuration.
+	// NotVoter: leadership cannot be transferred to Node, because Node is not a voter, or is the leader itself.
 	NotVoter
 	// SnapshotOutOfRange: no snapshot can be taken at Index. The index is not both committed and durable, or is not
 	// above the last snapshot, or is so old that the node has forgotten its term or its configuration. A request to
 	// compact the log beyond the snapshot gets this code too.
 	SnapshotOutOfRange
-	// SnapshotPinned: the current snapshot is being sent to Node.
+	// SnapshotPinned: the current snapshot cannot be replaced yet, because it is being sent to Node.
 	SnapshotPinned
 	// SnapshotPending: the previous snapshot is not yet durable.
 	SnapshotPending
-	// NoLease: a read by lease is not possible now, or not allowed by Settings.
+	// NoLease: the leader cannot serve a [Lease] read, because it holds no valid lease now, or [Settings.LeaseReads] is
+	// off.
 	NoLease
 	// ClockUnfit: LeaseReads needs a clock that counts suspended time.
 	ClockUnfit
@@ -57,7 +61,7 @@ const (
 	NotEmpty
 	// CommitBeyondLog: the stored commit index is beyond Index, which is the log's last index.
 	CommitBeyondLog
-	// LogGap: the entry at Index is missing.
+	// LogGap: the stored entry at Index is missing or unreadable, or the stored log does not connect to the snapshot.
 	LogGap
 	// TermBelowLog: the stored current term is below Term, which is the term of the log's last entry, at Index.
 	TermBelowLog
@@ -67,16 +71,16 @@ const (
 	// TooManyTermRuns: at Index, the stored log needs more than MaxTermRuns term runs, and the oldest run cannot be
 	// dropped because it is not known to be committed.
 	TooManyTermRuns
-	// StorageFailed: a write or sync failed; what the store holds is known only
-	// after a restart.
+	// StorageFailed: the storage has failed, for example in a write or a sync. Only a restart shows which writes have
+	// survived.
 	StorageFailed
 	// Diverged: the node has stopped because of input that no correct peer can have sent. Index and Term say which
 	// entry or message was at fault.
 	Diverged
 	// HasStopped: the node stopped earlier; [Node.Stopped] returns the reason.
 	HasStopped
-	// NoQuorum: too few voters of the requested configuration are in contact with the
-	// leader. Nothing could be committed after the change, not even its reversal.
+	// NoQuorum: too few voters of the requested configuration are in contact with the leader. After the change, nothing
+	// could be committed, not even a change back to the old configuration.
 	NoQuorum
 )
 

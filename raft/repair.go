@@ -4,8 +4,9 @@ package raft
 // its data, while its index and term are still known. Any peer that has an entry with the same index and term has the
 // same data (Log Matching, §3.5), so a repair works in every term and role.
 
-// fetchDamaged asks a random member for the first damaged entry. It runs at every
-// heartbeat and election timeout, so it retries until the entry is repaired.
+// fetchDamaged asks a random other member for a copy of the first damaged entry, if there is such an entry. The request
+// is repeated until the entry is repaired, because the node calls fetchDamaged when it receives a heartbeat, and when
+// its heartbeat timer or election timer fires.
 func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	if in.Room.Damaged != 0 && in.Room.Damaged <= n.snapshot.Index && n.compaction.write == 0 {
 		n.compact(n.snapshot.Index, out) // The node's own snapshot covers the entry, so the entry is no longer needed.
@@ -26,10 +27,11 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	m.LogTerm = term
 }
 
-// intactUpTo limits an index that the node is about to acknowledge, or to count for itself, to the entries before the
-// first damaged entry. A damaged copy must not count towards a commit, because the entry might then be committed
-// without being readable on a quorum. The storage reports only the first damaged entry, so all later entries are
-// suspect too. Entries that are already committed are exempt.
+// intactUpTo lowers the given index, if necessary, to just before the first damaged entry. A follower uses the result
+// in its acknowledgements, and a leader uses it as its own match index. A damaged copy must not count towards a commit,
+// because the entry might then be committed without being readable on a quorum. The storage reports only the first
+// damaged entry, so all later entries are suspect too. The index is never lowered below the commit index, because those
+// entries are already committed.
 func (n *Node) intactUpTo(index Index, in *Input) Index {
 	if damaged := in.Room.Damaged; damaged != 0 {
 		return min(index, max(n.commit, damaged-1))
@@ -62,10 +64,10 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 
 // receiveFetchReply repairs the entry in the reply, if that entry is still the first damaged entry.
 //
-// If the peer has compacted the entry, only a snapshot can repair it, and only a leader sends snapshots. But if this
-// node has the most up-to-date log, there may be no other server that can win an election. So a node without a leader
-// campaigns despite the damage. As leader, it brings a peer up to date, transfers leadership to that peer (§3.10), and
-// then receives the peer's snapshot.
+// A rejection means that the peer has compacted the entry. If all other members have compacted it too, the node needs a
+// snapshot, which only a leader sends. But if this node has the most up-to-date log, there may be no other server that
+// can win an election. So after a rejection, a node that has no live leader campaigns despite the damage. As leader,
+// the node brings a peer up to date, transfers leadership to that peer (§3.10), and then receives the peer's snapshot.
 func (n *Node) receiveFetchReply(in *Input, out *Effects) {
 	m := &in.Message
 	term, known := n.log.termAt(m.Index)
@@ -81,14 +83,15 @@ func (n *Node) receiveFetchReply(in *Input, out *Effects) {
 	}
 }
 
-// snapshotRepairs reports whether a snapshot at an index would replace a damaged entry.
+// snapshotRepairs reports whether a snapshot that ends at the given index covers the first damaged entry, and is newer
+// than the node's own snapshot.
 func (n *Node) snapshotRepairs(in *Input, index Index) bool {
 	return in.Room.Damaged > n.log.base && in.Room.Damaged <= index && index > n.snapshot.Index
 }
 
-// installSnapshotKeepLog saves a received snapshot whose last entry is already in the log. Later
-// entries are kept, because they may have been acknowledged. The log is compacted once
-// the snapshot is durable.
+// installSnapshotKeepLog saves a received snapshot whose last entry is already in the log. Later entries are kept,
+// because they may have been acknowledged. The log is compacted once the snapshot is durable. The snapshot is ignored
+// if it is not newer than the node's own snapshot, or if a compaction is pending.
 func (n *Node) installSnapshotKeepLog(out *Effects) {
 	s := &n.incoming.snapshot
 	if _, known := n.log.termAt(s.Index); known && s.Index > n.snapshot.Index && n.compaction.write == 0 {

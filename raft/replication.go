@@ -1,7 +1,8 @@
 package raft
 
-// propose appends commands to the leader's log (§3.5). It sends nothing itself, but records that every peer is owed
-// entries. At the end of the same step, sendOwed calls sendToPeers, which builds the Append messages in sendEntries.
+// propose appends commands to the leader's log (§3.5). It sends nothing itself, but adds every peer to entriesOwed, the
+// set of peers that have yet to be sent entries. At the end of the same step, sendOwed calls sendToPeers, which builds
+// the Append messages in sendEntries.
 func (n *Node) propose(in *Input, out *Effects) {
 	code := OK
 	switch {
@@ -25,8 +26,8 @@ func (n *Node) propose(in *Input, out *Effects) {
 }
 
 // refuse records in the effects that the input was refused. The refusal carries the current term, and names the leader
-// so that a client knows where to retry. For NoRoom, refuse also tries to free space. Inlining would cost 224 bytes of
-// a microcontroller's flash.
+// or, for Transferring, the transfer's target, so that a client knows where to retry. For NoRoom, refuse also tries to
+// free space. Inlining would cost 224 bytes of a microcontroller's flash.
 //
 //go:noinline
 func (n *Node) refuse(code Code, out *Effects) {
@@ -41,21 +42,21 @@ func (n *Node) refuse(code Code, out *Effects) {
 	}
 }
 
-// hasRoom reports whether entries fit into the storage and the table of term runs without
-// using the reserve, which is for no-ops and for leaving joint configurations.
+// hasRoom reports whether the given numbers of entries and bytes fit into the log without using [Settings.Reserve],
+// which is kept for no-ops and for leaving joint configurations.
 func (n *Node) hasRoom(in *Input, entries, bytes uint32) bool {
 	reserve := n.settings.Reserve
 	return in.Room.Entries >= reserve && in.Room.Entries-reserve >= entries && in.Room.Bytes >= bytes && n.hasSpareRuns()
 }
 
-// hasSpareRuns reports whether the table of term runs is above its reserve, or can make room by dropping its oldest run
-// because that run is committed.
+// hasSpareRuns reports whether the table of term runs (see [termRuns]) has at least Settings.Reserve free places, or
+// can make room by dropping its oldest run because that run is committed.
 func (n *Node) hasSpareRuns() bool {
 	return n.log.count+n.settings.Reserve <= MaxTermRuns || n.log.runEnd(n.log.first[0]) <= n.commit
 }
 
-// sendToPeers sends each peer at most one of the messages that the leader owes it. Short, urgent messages go first, so
-// that they never queue behind entries or snapshot chunks.
+// sendToPeers sends each peer at most one of the messages that the leader still has to send to that peer (see
+// [Node.sendOwed]). Short, urgent messages go first, so that they never queue behind entries or snapshot chunks.
 func (n *Node) sendToPeers(out *Effects) {
 	l := &n.leadership
 	owed := l.heartbeatOwed | l.entriesOwed | l.commitOwed | l.readReplyOwed | l.timeoutNowOwed
@@ -83,7 +84,8 @@ func (n *Node) sendToPeers(out *Effects) {
 
 // sendEntries sends a peer an Append with the entries from its nextIndex on (§3.5). If those entries have been
 // compacted, it sends a snapshot chunk instead. If there are no entries to send, or flow control holds them back, an
-// empty Append still goes out to probe the peer's log or to announce a new commit index.
+// empty Append can still go out, to find where the peer's log matches or to announce a new commit index. No Append goes
+// to a paused peer.
 func (n *Node) sendEntries(slot int, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot
@@ -119,7 +121,8 @@ func (n *Node) sendEntries(slot int, out *Effects) {
 	if entries {
 		n.fillAppend(m, slot)
 	}
-	// After a probe the leader waits for the peer's reply, and after an Unmeasured Append for the driver's report.
+	// While the leader is probing for the index at which the logs match, it waits for the reply to each Append. If the
+	// driver has to choose how many entries fit (m.Unmeasured), the leader waits for the driver's EntriesSent input.
 	p.paused = probe || m.Unmeasured
 	p.sentInRound = n.heartbeat.round
 	if !p.paused && p.next <= n.log.last && p.canSend(n.settings.MaxInflightBytes) {
@@ -141,8 +144,9 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	}
 	m.EntryTerm, _ = n.log.termAt(p.next)
 	fits, bytes, known := n.uncommitted.fit(m.Index, last, n.settings.MaxMessageBytes)
-	// The node knows only the sizes of uncommitted batches, and the indexes of its two newest configurations. For other
-	// entries, the driver has to find out from the storage where the message must end.
+	// The message must fit into MaxMessageBytes, and must not continue past a configuration. The node knows the sizes
+	// only of uncommitted entries, and the indexes only of its two newest configurations. If that is not enough, the
+	// node marks the message as Unmeasured, and the driver finds out from the storage where the message must end.
 	if !known || m.Index < n.previousConfig.index {
 		m.Last = last
 		m.Unmeasured = true
@@ -156,8 +160,8 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	}
 }
 
-// handleEntriesSent records which entries the driver has put into an Unmeasured Append, so that streaming can continue
-// after them.
+// handleEntriesSent records which entries the driver has put into an Append whose length the node had left open (see
+// [Message.Unmeasured]), so that the leader can go on to send the following entries.
 func (n *Node) handleEntriesSent(in *Input) {
 	bit := n.findPeer(in.Peer)
 	if n.role != Leader || bit == 0 {
@@ -186,8 +190,9 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 	}
 	prev := m.Index
 	prevTerm := m.LogTerm
-	// The preceding entry is compacted, so it is committed and must match. Check from the log's base instead, which is
-	// among the message's entries.
+	// If this node has compacted the entry that precedes the message's entries, it cannot compare that entry's term.
+	// The message then includes the last compacted entry, at n.log.base, so the check uses that entry instead. A
+	// compacted entry is committed, so a correct leader has the same term there.
 	if prev < n.log.base {
 		prev = n.log.base
 		prevTerm = n.log.baseTerm
@@ -214,17 +219,18 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 	if !full {
 		agreed = m.Last
 	}
-	// Entries after agreed have not been compared with the leader's log. They may be left over from a deposed leader,
-	// so they must not be committed even if the leader's commit index is higher.
+	// This node's entries after the index agreed have not been compared with the leader's log. They may be left over
+	// from a deposed leader, so they must not be committed even if the leader's commit index is higher.
 	n.learnCommit(min(m.Commit, agreed))
 	if m.Last > m.Index || m.Probe {
 		n.acknowledge(m.From, n.intactUpTo(agreed, in), m.Round, out).Full = full
 	}
 }
 
-// acknowledge replies that the log matches the leader's log up to an index. The reply waits until those entries are
-// durable, because the leader counts it towards a commit. If the follower could still lose the entries in a crash, a
-// committed entry might be left on a minority, and a server without the entry could be elected.
+// acknowledge replies that the log matches the leader's log up to the given index. The parameter attempt is the Round
+// of the leader's message, which the reply echoes. The reply waits until the entries are durable, because the leader
+// counts the reply towards a commit. If the follower could still lose the entries in a crash, a committed entry might
+// be left on a minority, and a server without the entry could be elected.
 func (n *Node) acknowledge(leader Member, index Index, attempt uint64, out *Effects) *Message {
 	reply := n.send(AppendReply, leader, out)
 	reply.Index = index
@@ -251,7 +257,7 @@ func (n *Node) answerCommittedAppend(m *Message, out *Effects) {
 }
 
 // rejectAppend replies that the consistency check failed. The reply names the last entry at which the two logs might
-// match, which lowerNextIndex uses.
+// match, so that the leader can skip back to that entry in lowerNextIndex.
 func (n *Node) rejectAppend(m *Message, out *Effects) {
 	if m.Index <= n.commit {
 		n.stopDiverged(m.Index, m.LogTerm, out)
@@ -274,8 +280,8 @@ func (n *Node) lastMatching(prev Index, m *Message) Index {
 	return min(n.log.runEnd(prev+1), m.Last)
 }
 
-// appendFrom appends a message's entries from an index on, and returns false if they do not fit. Any entries that the
-// log has from that index on conflict with the leader's entries, and are removed first.
+// appendFrom appends the received entries, starting at the index from, and returns false if they do not fit. Any
+// entries that the log has from that index on conflict with the leader's entries, and are removed first.
 //
 // A conflict is the only reason to truncate the log (§3.5), because messages can be delayed or duplicated. In this
 // example, each number is the term of an entry:
@@ -300,6 +306,8 @@ func (n *Node) appendFrom(from Index, in *Input, out *Effects) bool {
 		n.makeRoom(out)
 		return false
 	}
+	// The kind Command tells the driver to store the message's entries as they are, even if they include a no-op or a
+	// configuration.
 	n.append(m.Last, m.EntryTerm, Command, m.Bytes, out)
 	if m.Configured {
 		n.useConfiguration(&in.Configuration, m.Last)
@@ -309,21 +317,23 @@ func (n *Node) appendFrom(from Index, in *Input, out *Effects) bool {
 
 // entriesFit reports whether the follower has room for a message's new entries.
 //
-// Commands must leave half of the reserve free. Otherwise a leader could fill its followers' logs and fail before they
-// learn the commit index. No follower could then compact its log, or append the no-op that it needs as leader. The
-// other half of the reserve allows for stores in which the same entries take more space than in the leader's store.
+// The entries must normally leave half of [Settings.Reserve] free. Otherwise a leader could fill its followers' logs
+// and fail before they learn the commit index. No follower could then compact its log, or append the no-op that it
+// needs as leader. The follower may use the other half of the reserve, which allows for stores in which the same
+// entries take more space than in the leader's store.
 func (n *Node) entriesFit(in *Input) bool {
 	m := &in.Message
 	need := uint64(m.Last - n.log.last)
-	// A single entry may use the whole reserve if it is a configuration, or if it begins a term and so is a no-op.
+	// A message with only one new entry may use the whole reserve if that entry is a configuration, or is the first
+	// entry of a term, which is a no-op.
 	if need > 1 || (!m.Configured && n.log.lastTerm() == m.EntryTerm) {
 		need += uint64(n.settings.Reserve / 2)
 	}
 	return uint64(in.Room.Entries) >= need && in.Room.Bytes >= m.Bytes && n.canAppendTerm(m.EntryTerm)
 }
 
-// truncate removes the entries from an index on. If the newest configuration is among those entries, the node returns
-// to the previous configuration (§4.1).
+// truncate removes the entry at the index from, and all later entries. If the newest configuration is among those
+// entries, the node returns to the previous configuration (§4.1).
 func (n *Node) truncate(from Index, out *Effects) {
 	assert(from > n.commit, "a committed entry was about to be removed")
 	n.nextWrite()
@@ -364,17 +374,19 @@ func (n *Node) receiveAppendReply(in *Input, out *Effects) {
 	}
 }
 
-// lowerNextIndex handles a failed consistency check by lowering the peer's nextIndex. It ignores late replies to
-// earlier attempts. Instead of going back one entry at a time, both sides skip the entries that cannot match (§3.5, p.
-// 21). In these logs, each number is the term of an entry:
+// lowerNextIndex handles a failed consistency check by lowering the peer's nextIndex. It ignores a late reply to an
+// Append from before the last restart of replication (see [peer.isCurrentAttempt]). Instead of going back one entry at
+// a time, both sides skip the entries that cannot match (§3.5, p. 21). In these logs, each number is the term of an
+// entry:
 //
 //	index     1 2 3 4 5 6 7
 //	leader    1 1 2 2 5 5 5
 //	follower  1 1 3 3 3 4
 //
-// The follower rejects an Append that follows entry 7, and names its entry 6, of term 4. The follower has no later term
-// up to there, so the leader skips its own entries of term 5, and tries entry 4, of term 2. Now the follower skips its
-// entries of term 3, and names entry 2, where the logs match. That takes two rejections instead of five.
+// The follower rejects an Append that follows entry 7, and names its entry 6, of term 4. None of the follower's first
+// six entries can have a term above 4, so the leader skips its own entries of term 5, and tries entry 4, of term 2. Now
+// the follower skips its entries of term 3, and names entry 2, where the logs match. That takes two rejections instead
+// of five.
 func (n *Node) lowerNextIndex(slot int, m *Message) {
 	p := &n.peers[slot]
 	if p.mode == sendingSnapshot || m.Index <= p.match || !p.isCurrentAttempt(m) {
@@ -389,9 +401,10 @@ func (n *Node) lowerNextIndex(slot int, m *Message) {
 	n.leadership.entriesOwed |= 1 << slot
 }
 
-// advanceMatch records that a peer's durable log matches up to an index, which may commit entries or let a leadership
-// transfer proceed. The argument current says whether the news came in a reply to the current attempt. Only such a
-// reply switches the peer to streaming, because only it shows that the leader's latest messages get through.
+// advanceMatch records that a peer's durable log matches the leader's log up to the given index, which may commit
+// entries or let a leadership transfer proceed. The parameter current is true if the index came in an AppendReply that
+// is not outdated (see [peer.isCurrentAttempt]). Only then does advanceMatch switch the peer to streaming, because an
+// outdated reply does not show that the leader's latest messages get through.
 func (n *Node) advanceMatch(slot int, index Index, current bool, in *Input, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot

@@ -1,7 +1,7 @@
 package raft
 
-// restoreState resets the node to the stored hard state and snapshot (§3.8). The driver
-// then calls restoreEntry for each log entry, and finally start.
+// restoreState resets the node to the stored hard state and snapshot (§3.8). The parameter durable is the number of the
+// storage's last durable write. The driver then calls restoreEntry for each log entry, and finally start.
 func (n *Node) restoreState(settings *Settings, stored *Stored, durable uint64) Refusal {
 	if stored.Identity == (Identity{}) || stored.Identity.Self.ID == 0 {
 		return Refusal{Code: EmptyStore}
@@ -57,8 +57,9 @@ func (n *Node) restoreEntry(index Index, term Term, kind EntryKind, bytes uint32
 
 // start completes a restart, after which the node is a follower with no known leader.
 //
-// The node grants no vote for one election timeout, because it may have echoed a heartbeat just before it went down.
-// The leader's lease would then still rely on a promise that the node has forgotten (§6.4.1).
+// Except in a leadership transfer, the node grants no new vote for one election timeout, because it may have
+// acknowledged a heartbeat just before it went down. The leader's read lease would then still rely on a promise that
+// the node has forgotten (§6.4.1).
 func (n *Node) start(now Instant, jitter Duration, commit Index) Refusal {
 	switch {
 	case commit > n.log.last:
@@ -66,12 +67,13 @@ func (n *Node) start(now Instant, jitter Duration, commit Index) Refusal {
 	case n.term < n.log.lastTerm():
 		return Refusal{Code: TermBelowLog, Index: n.log.last, Term: n.log.lastTerm()}
 	}
-	// A leader appends a configuration only after the previous configuration is committed.
+	// The previous configuration must be committed, because a leader appends no new configuration before then.
 	n.commit = max(n.commit, commit, n.previousConfig.index)
 	n.uncommitted.release(n.commit)
 	n.writes.durable = n.log.last
 	if n.writes.persisted < n.writes.issued {
-		// Some stored entries may not be durable yet, so the uncommitted entries wait for the last pending write.
+		// Some stored entries may not be durable yet, so the uncommitted entries count as durable only once the last
+		// pending write completes.
 		n.writes.durable = n.commit
 		n.writes.record(n.writes.issued, n.log.last)
 	}

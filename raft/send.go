@@ -18,7 +18,8 @@ func (n *Node) send(kind MessageKind, to Member, out *Effects) *Message {
 	return m
 }
 
-// sendOwed runs at the end of every step, and sends the messages that the node owes.
+// sendOwed runs at the end of every step, and sends the messages that the node owes, which are those that a handler has
+// marked as due but has not built.
 //
 // The effects of a step have a fixed size, with room for about one message to each peer. A handler can always reply to
 // the sender of a message, but one event may call for more messages than fit, such as a heartbeat and several Appends
@@ -36,7 +37,8 @@ func (n *Node) sendOwed(out *Effects) {
 	}
 }
 
-// owesMessages reports whether any message is still owed, so that the node needs another step.
+// owesMessages reports whether any message is still waiting for sendOwed to send it, so that the node needs another
+// step.
 func (n *Node) owesMessages() bool {
 	switch n.role {
 	case Leader:

@@ -21,9 +21,9 @@ func (s *Settings) check() Code {
 // candidate asks.
 func (s *Settings) stickiness() Duration { return s.ElectionTimeout - s.Heartbeat }
 
-// lease returns how long a leader may serve reads after the start of a confirmed round (§6.4.1). The lease must end
-// before the voters' stickiness does, even if the leader's clock is as slow, and the voters' clocks are as fast, as
-// MaxClockErrorPPM allows.
+// lease returns how long a leader may serve reads after the start of a heartbeat round that a quorum has acknowledged
+// (§6.4.1). The lease must end before those voters are willing to vote again (see [Settings.stickiness]), even if the
+// leader's clock is as slow, and the voters' clocks are as fast, as MaxClockErrorPPM allows.
 func (s *Settings) lease() Duration {
 	const million = 1_000_000
 	return s.stickiness() / (million + Duration(s.MaxClockErrorPPM)) * (million - Duration(s.MaxClockErrorPPM))

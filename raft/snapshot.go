@@ -14,7 +14,7 @@ type incomingSnapshot struct {
 	offset   uint64 // the number of bytes received so far
 	active   bool   // a transfer is in progress
 	checking bool   // all bytes have arrived, and the driver has yet to check the digest
-	attempt  uint16 // the Round of the latest chunk, which the final acknowledgement echoes
+	attempt  uint16 // the Message.Round of the latest chunk, which the node echoes when it acknowledges the whole snapshot
 }
 
 // takeSnapshot records a snapshot that the application has taken of its state machine (§5.1). The log is compacted only
@@ -27,7 +27,8 @@ func (n *Node) takeSnapshot(in *Input, out *Effects) {
 		configuration = &n.previousConfig
 	}
 	if configuration.index > index || configuration.Voters == 0 {
-		// The node has forgotten the configuration at that index, or has joined later and never knew it.
+		// A snapshot must include the configuration as of its index. The node keeps only its two newest configurations,
+		// and knows none from before it joined, so it refuses a snapshot that is older.
 		known = false
 	}
 	switch pinned := n.snapshotReceivers(in); {
@@ -90,7 +91,7 @@ func (n *Node) finishCompaction(out *Effects) {
 	n.compact(through, out)
 }
 
-// compact discards the log up to an index, which a durable snapshot must cover.
+// compact discards the log up to and including the index through, which a durable snapshot must cover.
 func (n *Node) compact(through Index, out *Effects) {
 	if term, known := n.log.termAt(through); known && through > n.log.base && out.CompactIndex == 0 {
 		out.CompactIndex = through
@@ -111,8 +112,9 @@ func (n *Node) makeRoom(out *Effects) {
 }
 
 // sendSnapshot starts to send the snapshot to a peer that needs compacted entries. The snapshot is of no use if it ends
-// before the log's base, as it does after a full table of term runs has dropped a run. In that case, or if there is no
-// snapshot yet, the leader asks the application for a new snapshot instead.
+// before n.log.base, because the leader could not send the entries that follow the snapshot. That can happen when a
+// full [termRuns] table has dropped its oldest run. In that case, or if there is no snapshot yet, the leader asks the
+// application for a new snapshot instead.
 func (n *Node) sendSnapshot(slot int, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot
@@ -128,7 +130,8 @@ func (n *Node) sendSnapshot(slot int, out *Effects) {
 	n.sendChunk(slot, out)
 }
 
-// sendChunk sends the next chunk of the snapshot, unless too many are in flight.
+// sendChunk sends the next chunk of the snapshot to the peer in the given slot, unless the leader is waiting for the
+// peer to acknowledge earlier chunks.
 func (n *Node) sendChunk(slot int, out *Effects) {
 	p := &n.peers[slot]
 	n.leadership.entriesOwed &^= 1 << slot
@@ -155,9 +158,10 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 // nextChunk returns the offset of the next snapshot chunk to send, which follows the chunks in flight.
 func (p *peer) nextChunk() uint64 { return p.snapshotOffset + uint64(p.inflightBytes) }
 
-// receiveChunk handles InstallSnapshot (§5, Figure 5.3). A follower whose log already has the snapshot's last entry
-// only acknowledges that entry, unless the snapshot would repair a damaged entry. Replacing such a log would discard
-// the entries after the snapshot, which the follower may have acknowledged.
+// receiveChunk handles InstallSnapshot (§5, Figure 5.3). If the follower already has all the entries that the snapshot
+// covers, it does not store the chunk, and instead tells the leader how far its log matches. Installing the snapshot
+// would discard the follower's later entries, which the follower may have acknowledged. As an exception, the follower
+// does accept a snapshot that covers a damaged entry, and then keeps its later entries.
 func (n *Node) receiveChunk(in *Input, out *Effects) {
 	m := &in.Message
 	if !validChunk(m, &in.Snapshot) || n.contradictsCommitted(m.Index, m.LogTerm) {
@@ -176,16 +180,16 @@ func (n *Node) receiveChunk(in *Input, out *Effects) {
 	n.storeChunk(m, &in.Snapshot, out)
 }
 
-// validChunk reports whether the snapshot is well formed and the chunk lies within it.
-// Only a chunk at the end may be empty.
+// validChunk reports whether the snapshot s is well formed, and the chunk that m describes lies within that snapshot.
+// Only a chunk at the end of the snapshot may be empty.
 func validChunk(m *Message, s *Snapshot) bool {
 	within := m.Offset <= s.Size && uint64(m.Bytes) <= s.Size-m.Offset && (m.Bytes > 0 || m.Offset == s.Size)
 	return within && s.Index == m.Index && s.Term == m.LogTerm && s.ConfigurationIndex <= s.Index && s.Configuration.wellFormed()
 }
 
-// contradictsCommitted reports whether a snapshot that ends at an index and a term is incompatible with the committed
-// log. Either the committed entry at that index has another term, or the snapshot ends beyond the commit index with a
-// lower term than the last committed entry.
+// contradictsCommitted reports whether a snapshot whose last entry has the given index and term is incompatible with
+// the committed log. Either the committed entry at that index has another term, or the snapshot ends beyond the commit
+// index with a lower term than the last committed entry.
 func (n *Node) contradictsCommitted(index Index, term Term) bool {
 	committed, known := n.log.termAt(min(index, n.commit))
 	return known && (term < committed || (index <= n.commit && term != committed))
@@ -221,7 +225,7 @@ func (n *Node) storeChunk(m *Message, s *Snapshot, out *Effects) {
 	n.requestChunk(m.From, out)
 }
 
-// continues reports whether a chunk belongs to the transfer in progress.
+// continues reports whether a chunk of the snapshot s, sent by the member from, belongs to the transfer in progress.
 func (i *incomingSnapshot) continues(from Member, s *Snapshot) bool {
 	mine := &i.snapshot
 	return i.active && i.from == from && mine.Index == s.Index && mine.Term == s.Term &&
@@ -249,7 +253,9 @@ func (n *Node) handleSnapshotChecked(in *Input, out *Effects) {
 		i.offset = 0
 		n.requestChunk(i.from, out)
 		return
-	case n.alreadyHas(i.snapshot.Index, i.snapshot.Term): // The snapshot is a repair, or its entries have arrived meanwhile.
+	case n.alreadyHas(i.snapshot.Index, i.snapshot.Term):
+		// The node accepted the snapshot to replace a damaged entry, or has received the snapshot's entries in Appends
+		// during the transfer. Either way, it keeps the entries that follow the snapshot.
 		n.learnCommit(i.snapshot.Index)
 		n.installSnapshotKeepLog(out)
 	default:
@@ -276,7 +282,7 @@ func (n *Node) installSnapshot(i *incomingSnapshot, out *Effects) {
 	}
 }
 
-// receiveSnapshotReply continues the transfer at the offset that the peer requests.
+// receiveSnapshotReply continues a snapshot transfer at the offset that the peer requests.
 func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 	m := &in.Message
 	bit := n.findPeer(m.From)

@@ -8,12 +8,12 @@ type Visitor interface {
 	Visit(field, element int, value uint64) uint64
 }
 
-// Fields passes all of the node's state to a visitor. Load a state only into a zero Node.
-// Journals and the explorer use this form, so they do not depend on the node's memory
-// layout.
+// Fields passes all of the node's state to a visitor. Load a state only into a zero Node. Recordings of a node's steps
+// (package trace) and the model checker (package sim/explore) save states in this way, so that they do not depend on
+// the node's memory layout.
 //
-// The fields in each list below have consecutive numbers. Add a new field at the end of a
-// list, or in a new list. Replace a removed field with a dummy variable.
+// The fields in each list below have consecutive numbers. Add a new field at the end of a list, or in a new list.
+// Replace a removed field with a dummy variable, so that the later fields keep their numbers.
 func (n *Node) Fields(v Visitor) {
 	s := &n.settings
 	l := &n.leadership
@@ -66,9 +66,10 @@ func (n *Node) Fields(v Visitor) {
 	}
 }
 
-// Fields passes the node's state to a visitor, and the driver's state that lasts between
-// calls. It returns the held messages, which are part of that state; the caller may
-// overwrite them.
+// Fields passes the node's state to a visitor, followed by the driver's own progress, such as the applied index and the
+// number of the last durable write. It returns the messages that are waiting for their writes to become durable. The
+// visitor sees only how many there are, so a caller that saves or loads a state must copy them from or into the
+// returned slice.
 func (d *Driver) Fields(v Visitor) []Message {
 	d.node.Fields(v)
 	visit(v, 224, 0, []*uint64{(*uint64)(&d.applied), &d.durable, (*uint64)(&d.jitter)})
@@ -137,8 +138,7 @@ func visitMembers(v Visitor, first, element int, members []*Member) {
 	}
 }
 
-// visitQueue visits a queue of two parallel arrays: its length, then its elements,
-// oldest first.
+// visitQueue visits a queue of two parallel arrays: first the queue's length, and then its elements, oldest first.
 func visitQueue[C, A, B number](v Visitor, field, element int, count *C, a []A, b []B) {
 	*count = min(C(v.Visit(field, element, uint64(*count))), C(len(a)))
 	for i := C(0); i < *count; i++ {

@@ -5,7 +5,8 @@ type InputKind uint8
 
 // The kinds of inputs. Each comment names the fields of [Input] that the kind uses.
 const (
-	// Tick lets the node fire the timers that are due, and send messages that it still owes.
+	// Tick lets the node fire the timers that are due, and send the messages that did not fit into the effects of
+	// earlier steps.
 	Tick InputKind = iota
 	// Receive delivers Message. If the message is an Append that ends with a configuration, Configuration holds that
 	// configuration. If it is a SnapshotChunk, Snapshot describes the snapshot.
@@ -17,21 +18,24 @@ const (
 	Change
 	// Transfer asks the leader to transfer leadership to Peer. The zero Member aborts a transfer.
 	Transfer
-	// Read starts a read in Mode. The node answers with the [ReadPoint] that the read must wait for.
+	// Read starts a read with the consistency that Mode specifies. The node answers with the [ReadPoint] that the read
+	// must wait for.
 	Read
 	// Failed reports that the storage has failed with Code.
 	Failed
-	// Persisted reports that all writes up to Number are durable.
+	// Persisted reports that the [Write] with this Number, and all earlier writes, are durable.
 	Persisted
-	// EntriesSent reports what the driver has put into an Unmeasured Append to Peer: the entries up to Index, with a
-	// total size of Bytes.
+	// EntriesSent follows an Append for which the node has left it to the driver to choose how many entries fit (see
+	// [Message.Unmeasured]). It reports that the driver has sent Peer the entries up to Index, with a total size of
+	// Bytes.
 	EntriesSent
 	// Compact reports that the application has taken Snapshot, of which only Index, Digest and Size are used. Once the
 	// snapshot is durable, the node discards the log up to the input's Index.
 	Compact
 	// SnapshotChecked reports in Intact whether Snapshot, which the node has received completely, matches its digest.
 	SnapshotChecked
-	// PeerLost reports that Peer seems to be gone. The report is only a hint, and may be wrong.
+	// PeerLost reports that Peer seems to be gone, so that a follower of Peer can start an election early. The report
+	// is only a hint, and may be wrong.
 	PeerLost
 )
 
@@ -41,10 +45,10 @@ type Input struct {
 	Mode   ReadMode
 	Intact bool
 	Code   Code
-	// Room is the storage's current free space. It is set for every kind.
+	// Room is the storage's current free space and its first damaged entry. It is set for every kind of input.
 	Room Room
 	// Jitter is a random duration below Settings.ElectionTimeout, which the node uses if this step needs randomness, as
-	// for a new election timeout. It is set for every kind.
+	// for a new election timeout. It is set for every kind of input.
 	Jitter Duration
 
 	Count         uint32
@@ -70,8 +74,8 @@ type Effects struct {
 	// Truncate, if it is not zero, asks to remove the entries from this index on.
 	Truncate Index
 	// AppendFirst and AppendLast, if they are not zero, are the first and the last index to append. AppendKind is
-	// Command if the entries come from the input's payload. Otherwise it is the kind of the single entry that the node
-	// has created.
+	// Command if the entries come from a proposal or a received Append, whatever their own kinds are. Otherwise
+	// AppendKind is the kind of the single entry that the node has created.
 	AppendFirst Index
 	AppendLast  Index
 	// CompactIndex and CompactTerm, if they are not zero, ask to discard the log up to and including that entry.
@@ -88,7 +92,8 @@ type Effects struct {
 	// SaveSnapshot, if it is not zero, asks to save the node's snapshot with this kind of write: WriteInstall,
 	// WriteInstallKeepLog or WriteSnapshot.
 	SaveSnapshot WriteKind
-	// Repair asks to restore a damaged entry from the input's payload.
+	// Repair asks to restore a damaged entry (see [Room.Damaged]) from the copy in the FetchEntryReply that was just
+	// received.
 	Repair bool
 	// WantSnapshot asks the application to take a snapshot soon, usually because the log is filling up.
 	WantSnapshot bool
@@ -127,7 +132,7 @@ func (out *Effects) reset(next uint64) {
 	out.Count = 0
 }
 
-// canSendTo reports whether the effects have room for another message, and hold no message to this member yet.
+// canSendTo reports whether the effects have room for another message, and hold no message to the member m yet.
 func (out *Effects) canSendTo(m Member) bool {
 	for i := int32(0); i < out.Count; i++ {
 		if out.Messages[i].To == m {

@@ -1,33 +1,34 @@
 package raft
 
-// This file speeds up failover, and is not in the dissertation. When the platform suspects that the leader is gone, for
-// example because its port is closed, it gives the node a hint. The followers then elect a successor without waiting
-// for their election timers.
+// This file speeds up failover, and is not in the dissertation. When the program that runs the node suspects that the
+// leader is gone, for example because the leader's port is closed, it calls Driver.PeerLost. That report is called a
+// hint. The followers then elect a successor without waiting for their election timers.
 //
-// A hint may be wrong. It changes only when a node asks for votes and when the node stops protecting its leader, so
-// safety does not depend on hints. Voters that have had no hint still protect the leader, and the leader's next message
-// cancels the hint.
+// A hint may be wrong. Safety does not depend on hints, because they affect only the timing of elections: how soon a
+// node asks for votes, and how soon it is willing to vote against its leader. Voters that have had no hint still deny
+// their votes, and the leader's next message cancels the hint.
 //
 // Followers usually get their hints at the same moment, and would split the vote if they all campaigned at once. So
-// they take turns, in the order of their IDs. A follower that is asked for a pre-vote compares the candidate's log with
-// its own: if its own log is more up-to-date, it campaigns without waiting for its turn, and otherwise it gives way.
+// they take turns, in the order of their IDs. A follower that is asked for a pre-vote while it waits for its turn
+// compares the two logs. If the follower's log is more up-to-date, the follower campaigns at once. Otherwise it lets
+// the candidate go first.
 
-// succession is a node's progress through the election that follows a hint.
+// succession is a node's progress through the election that follows a hint that the leader is gone.
 type succession uint8
 
 const (
-	leaderTrusted succession = iota // there has been no hint since the leader's last message
+	leaderTrusted succession = iota // the node has had no hint since the leader's last message
 	awaitingTurn                    // the node waits for the voters with lower IDs to try first
 	takingTurn                      // the node's turn has come, or it has let another server go first
 	turnOver                        // the turns have passed, and the usual random timeouts apply
 )
 
-// turnsPerHeartbeat sets the length of a turn, as a fraction of the heartbeat interval. A turn should be long enough
-// for a pre-vote on a local network.
+// turnsPerHeartbeat is the number of turns in one heartbeat interval. A turn is the time that each follower gets to
+// campaign before the next follower starts, and should be long enough for a pre-vote on a local network.
 const turnsPerHeartbeat = 16
 
-// handlePeerLost handles the hint that a peer is gone. If that peer is the node's leader, the election timer is moved
-// forward to the node's turn.
+// handlePeerLost handles the hint that a peer is gone. If that peer is the node's leader, the node sets its election
+// timer to fire early, when it is the node's turn to campaign.
 func (n *Node) handlePeerLost(in *Input) {
 	e := &n.election
 	if n.role != Follower || n.leader != in.Peer || in.Peer.ID == 0 || e.succession != leaderTrusted {
@@ -37,10 +38,10 @@ func (n *Node) handlePeerLost(in *Input) {
 	e.deadline = min(e.deadline, max(n.now, n.protectionEnd())+n.turnDelay())
 }
 
-// protectionEnd returns the time until which the node votes for no server, not even for itself. A hint normally ends
-// the protection of the leader early. It does not if the leader may hold a lease, because a leader that is wrongly
-// suspected could then serve stale reads while its successor commits writes. A hint never shortens the wait after a
-// restart.
+// protectionEnd returns the time until which the node protects its leader by voting for no server, except in a
+// leadership transfer. A hint that the leader is gone normally ends this protection early. The protection continues if
+// the leader may hold a read lease, because a leader that is wrongly suspected could otherwise serve stale reads while
+// its successor commits writes. A hint never shortens the wait after a restart.
 func (n *Node) protectionEnd() Instant {
 	e := &n.election
 	if e.succession != leaderTrusted && !n.settings.LeaseReads && !e.leaderHasLeases {
@@ -49,9 +50,9 @@ func (n *Node) protectionEnd() Instant {
 	return max(e.noVoteBefore, e.leaderContact+Instant(n.settings.stickiness()))
 }
 
-// turnDelay returns how long the node waits for its turn: one turn for each voter with a lower ID, not counting the
-// leader. Even the first voter waits for a quarter of a turn, so that the other voters have time to get their own
-// hints.
+// turnDelay returns how long the node waits after a hint before it campaigns: one turn for each voter with a lower ID,
+// not counting the leader. Even the first voter waits for a quarter of a turn, so that the other voters have time to
+// get their own hints.
 func (n *Node) turnDelay() Instant {
 	turn := Instant(n.settings.Heartbeat / turnsPerHeartbeat)
 	delay := turn / 4
@@ -84,7 +85,8 @@ func (n *Node) yieldOrClaimTurn(m *Message) (denies bool) {
 		// The node has the better log, so it does not wait for its turn.
 		e.deadline = n.now
 	case e.succession == awaitingTurn:
-		// The node lets the candidate go first. It postpones its turn only once, however often it is asked.
+		// The node lets the candidate go first. Leaving awaitingTurn ensures that further requests do not postpone the
+		// node's turn again.
 		e.succession = takingTurn
 		e.deadline = max(e.deadline, n.secondTurn())
 	case isAsking && (!isUpToDate || (isEqual && n.self.ID < m.From.ID)):
@@ -102,5 +104,6 @@ func (n *Node) yieldOrClaimTurn(m *Message) (denies bool) {
 	return false
 }
 
-// secondTurn returns the time at which the node campaigns if the first election after a hint has no winner.
+// secondTurn returns the time at which the node campaigns if the first election after a hint has no winner. That time
+// is half a heartbeat interval from now, plus the node's turnDelay.
 func (n *Node) secondTurn() Instant { return n.after(n.settings.Heartbeat/2) + n.turnDelay() }

@@ -1,8 +1,8 @@
 package raft
 
 // transferTo starts to transfer leadership to a voter (§3.10). The leader stops accepting proposals, brings the
-// target's log up to date, and sends TimeoutNow, which makes the target start an election. The zero Member aborts a
-// transfer.
+// target's log up to date, and sends TimeoutNow, which makes the target start an election. If in.Peer is the zero
+// Member, the leader aborts the transfer in progress instead.
 func (n *Node) transferTo(in *Input, out *Effects) {
 	l := &n.leadership
 	bit := n.config.Find(in.Peer)
@@ -20,8 +20,8 @@ func (n *Node) transferTo(in *Input, out *Effects) {
 	}
 }
 
-// beginTransfer starts a transfer to the peer in a slot. The transfer is aborted after an election timeout, so that a
-// dead target cannot block proposals for ever. A target that is slow but in contact gets extra time to store its
+// beginTransfer starts a transfer to the peer in the given slot. The transfer is aborted after an election timeout, so
+// that a dead target cannot block proposals for ever. A target that is slow but in contact gets extra time to store its
 // entries and its vote.
 func (n *Node) beginTransfer(slot int) {
 	n.leadership.transferTarget = n.peers[slot].member
@@ -41,8 +41,9 @@ func (n *Node) abortTransfer() {
 	n.transferDeadline = never
 }
 
-// handleTransferTimeout aborts a transfer that has taken too long. If the leader has a damaged entry, or a much slower
-// disk than another voter, it also steps down, because the other servers may make progress without it.
+// handleTransferTimeout aborts a transfer that has taken too long. If the leader has a damaged entry, or a disk that
+// has stalled or is much slower than another voter's disk, it also steps down, because the other servers may make
+// progress without it.
 func (n *Node) handleTransferTimeout(in *Input, out *Effects) {
 	n.abortTransfer()
 	if n.fitterVoters() != 0 || in.Room.Damaged != 0 {
@@ -50,8 +51,8 @@ func (n *Node) handleTransferTimeout(in *Input, out *Effects) {
 	}
 }
 
-// advanceTransfer marks TimeoutNow as owed if the peer in a slot is the transfer's target and has the whole log. With a
-// shorter log, the target could lose the election.
+// advanceTransfer schedules a TimeoutNow for the peer in the given slot, if that peer is the transfer's target and has
+// the whole log. With a shorter log, the target could lose the election.
 func (n *Node) advanceTransfer(slot int) {
 	p := &n.peers[slot]
 	if n.leadership.transferTarget == (Member{}) || p.member != n.leadership.transferTarget || p.match != n.log.last {
@@ -61,8 +62,9 @@ func (n *Node) advanceTransfer(slot int) {
 	n.leadership.timeoutNowSent = true
 }
 
-// transferToBestVoter starts a transfer to the voter with the highest match index, among those in a set that are in
-// contact. It does nothing if there is no such voter, or if a transfer is already in progress.
+// transferToBestVoter starts a transfer to the voter with the highest match index. It considers only the voters that
+// are in the set among, and from which the leader has heard within the last election timeout. It does nothing if there
+// is no such voter, or if a transfer is already in progress.
 func (n *Node) transferToBestVoter(among MemberSet) {
 	if n.leadership.transferTarget != (Member{}) {
 		return
@@ -80,8 +82,9 @@ func (n *Node) transferToBestVoter(among MemberSet) {
 	}
 }
 
-// receiveTimeoutNow starts an election immediately, if the node is a voter and is fit to lead. It skips the pre-vote,
-// because the leader has asked for this election.
+// receiveTimeoutNow starts an election immediately, if the node is a voter, has no damaged entry, and could make
+// progress as leader (see [Node.fitToLead]). The node skips the pre-vote, because the leader has asked for this
+// election.
 func (n *Node) receiveTimeoutNow(in *Input, out *Effects) {
 	if !n.acceptLeader(in, out) {
 		return

@@ -6,9 +6,8 @@ type Term uint64
 // Index is a position in the log (§3.5). The first entry has index 1, so the last index of an empty log is zero.
 type Index uint64
 
-// Instant is a reading of a node's own monotonic clock, in nanoseconds since an origin
-// that the application chooses. It must never go back. With leases it must include the
-// time that a machine spends suspended.
+// Instant is a reading of a node's own monotonic clock, in nanoseconds since an origin that the application chooses. It
+// must never go back. With [Settings.LeaseReads], it must include the time that a machine spends suspended.
 type Instant uint64
 
 // Duration is a span of time in nanoseconds.
@@ -30,11 +29,11 @@ type Role uint8
 
 // The roles of a node.
 const (
-	Follower     Role = iota // answers leaders and candidates
+	Follower     Role = iota // responds to leaders and candidates
 	PreCandidate             // asks whether it could win before it raises its term (§9.6)
 	Candidate                // asks for votes in a new term
 	Leader                   // replicates the log
-	Stopped                  // halted by an error until it is restarted
+	Stopped                  // has halted because of an error, until it is restarted
 )
 
 // String returns the role's name.
@@ -70,11 +69,11 @@ type Entry struct {
 	Index Index
 	Term  Term
 	Kind  EntryKind
-	// Data is a Command's bytes. The caller keeps it unchanged until the call returns. A
-	// callee that needs it longer must copy it.
+	// Data holds the bytes of a Command. When an entry is passed to a function, Data is valid only until that function
+	// returns, so the function must copy any bytes that it keeps.
 	Data []byte
-	// Configuration is set for a ConfigurationChange only, and is valid until
-	// the call returns.
+	// Configuration is the new configuration, and is used only for a ConfigurationChange. It is valid for as long as
+	// Data is.
 	Configuration *Configuration
 }
 
@@ -112,7 +111,7 @@ type Stored struct {
 	Identity  Identity
 	HardState HardState
 	// Snapshot is the newest snapshot. Until the first real snapshot is saved, its Index is 0, and it holds only the
-	// configuration that was given to [Driver.Bootstrap].
+	// configuration that was given to [Driver.Bootstrap], or nothing after [Driver.Join].
 	Snapshot Snapshot
 	// Base is the index of the last entry that compaction has discarded, and BaseTerm is that entry's term. The log
 	// holds the entries from Base+1 to Last.
@@ -125,8 +124,8 @@ type Stored struct {
 
 // Room is the free space in a storage.
 type Room struct {
-	// Entries is how many more entries fit. Entries of kind NoOp and
-	// ConfigurationChange must fit as long as Entries is not zero.
+	// Entries is how many more entries fit. As long as Entries is not zero, the storage must accept a NoOp or a
+	// ConfigurationChange, even if Bytes is zero.
 	Entries uint32
 	// Bytes is how many more bytes of command data fit.
 	Bytes uint32
@@ -138,8 +137,9 @@ type Room struct {
 
 // Settings are chosen when a node starts.
 type Settings struct {
-	// ElectionTimeout is the shortest time that a follower waits for its leader. With a value of T, an election starts
-	// after a random time in [T, 2T). It must be at least three times Heartbeat.
+	// ElectionTimeout is how long a follower waits for a silent leader. With a value of T, the follower starts an
+	// election after a random time in [T, 2T), unless [Driver.PeerLost] or [Driver.HintAtSilence] makes it start
+	// sooner. T must be at least three times Heartbeat.
 	ElectionTimeout Duration
 	// Heartbeat is the time between a leader's heartbeats (§3.4).
 	Heartbeat Duration
@@ -151,7 +151,7 @@ type Settings struct {
 	// MaxUncommittedBytes limits the data in a leader's uncommitted entries. A proposal that would exceed the limit is
 	// refused. It must be at least MaxMessageBytes, and below 2³¹.
 	MaxUncommittedBytes uint32
-	// ChunkBytes is the largest snapshot chunk in one message, in bytes. At least 1.
+	// ChunkBytes is the largest snapshot chunk in one message, in bytes. It must be at least 1.
 	ChunkBytes uint32
 	// Reserve is the number of log entries that proposals may not use. A new leader must append a no-op before it can
 	// commit anything, so without a reserve, a cluster with full logs could never commit and compact them. The reserve
@@ -169,16 +169,17 @@ type Settings struct {
 	// If you shorten ElectionTimeout, therefore, keep the server stopped for the old timeout, or call
 	// [Driver.HonorEarlierLease].
 	LeaseReads bool
-	// MaxClockErrorPPM bounds how much faster or slower than true time any
-	// clock in the cluster runs, in parts per million, below 1,000,000.
+	// MaxClockErrorPPM bounds how much faster or slower than true time any clock in the cluster runs, in parts per
+	// million. The leader shortens its read lease to allow for this error. The value must be below 1,000,000.
 	MaxClockErrorPPM uint32
 	// ChunksInFlight is how many chunks of a snapshot the leader may send without waiting for an acknowledgement. Zero
 	// means 1. A higher value speeds up a transfer over a link with high latency, provided that the transport delivers
 	// messages in order. ChunksInFlight times ChunkBytes must be below 2³¹.
 	ChunksInFlight uint32
 	// StallTimeout is how long a write may take before the disk counts as stalled rather than slow. Setting it enables
-	// the rules for slow disks: elections and leadership transfers wait for slow writes, a leader with a slow disk
-	// hands over only to a much faster voter, and a learner that trails by a steady distance can be promoted.
+	// the rules for slow disks: elections and leadership transfers wait for slow writes, a leader whose disk is slow
+	// but not stalled hands over only to a much faster voter, and a learner that trails by a steady distance can be
+	// promoted.
 	//
 	// Use 20 times ElectionTimeout. The value must be at least ElectionTimeout, or 0. With 0, all writes must take much
 	// less time than ElectionTimeout.
