@@ -20,8 +20,8 @@ func (w *walker) shrink(failure string) *Violation {
 	return violation(example.failure, example.path)
 }
 
-// without divides the path into blocks of size actions, and tries to remove each block, beginning at the end. It keeps
-// every removal after which the same invariant is still violated.
+// without tries to remove blocks of consecutive actions from the path, beginning at the end. The parameter size is the
+// length of a block. A removal is kept if the same invariant is still violated.
 func (w *walker) without(path []action, size int, rule string) []action {
 	for from := len(path) - size; from >= 0; from -= size {
 		shorter := append(append([]action(nil), path[:from]...), path[from+size:]...)

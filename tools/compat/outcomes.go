@@ -134,8 +134,8 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 	}
 }
 
-// dependsOnTiming reports whether a field may be missing in any release. The console's history omits these fields from
-// a period that has no data for them, and the periods follow the clock, so they differ between runs.
+// dependsOnTiming reports whether a field's presence depends on timing, so that its absence is no incompatibility. The
+// console's history omits a field from each period that has no data for it, and which periods have data varies between runs.
 func dependsOnTiming(path, name string) bool {
 	optional := []string{"summary", "rate", "commit_ms", "fsync_ms"}
 	return strings.HasPrefix(path, ".history[") && slices.Contains(optional, name)

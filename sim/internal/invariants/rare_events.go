@@ -341,7 +341,7 @@ func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 }
 
 // CountRareInLease is called when a server has refused a lease read. It counts a rare event if the server is a leader
-// that has begun a leadership transfer, or whose lease has expired.
+// that, in its current term, has sent TimeoutNow or has already served a lease read.
 func (c *Checker) CountRareInLease(s *cluster.Server) {
 	if s.LastState.Role != raft.Leader {
 		return

@@ -11,9 +11,10 @@ so with RollingUpdate and hooks enabled, this hook is rendered even if the curre
 {{- $name := printf "%s-prepare" $servers }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $resources := list "statefulsets" }}
-{{- /* The job patches statefulsets/status only when the strategy changes from OnDelete to RollingUpdate, which can
-also happen in a later rollback to this revision. The permission is therefore included, unless RollingUpdate is
-installed already and Helm may be run by a namespace administrator, who could not grant the permission. */}}
+{{- /* The job must patch statefulsets/status when the strategy changes from OnDelete to RollingUpdate. A later rollback
+to this revision can make that change too, so the permission is included even if this upgrade does not need it. It is
+omitted only if the release already uses RollingUpdate and the namespace has an administrator, because that user might
+be the one who runs Helm, and can't grant the permission. */}}
 {{- if eq $strategy "RollingUpdate" }}
 {{- if not (and (eq (include "driftless.grantedStrategy" .) $strategy) (include "driftless.hasAdministrator" .)) }}
 {{- $resources = append $resources "statefulsets/status" }}

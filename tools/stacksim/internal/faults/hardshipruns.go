@@ -163,8 +163,8 @@ func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 			f.Fail(result.SlowStable, "the servers have won %d elections while the faults stayed the same", won)
 		}
 		for _, m := range f.Members() {
-			// A log may exceed its limit: a follower accepts entries from a leader with a later snapshot, and each term may add an
-			// entry.
+			// The manual allows twice the limit, because a follower may store that much to help a new leader commit. Each term
+			// may also add one entry, the new leader's no-op.
 			now, err := m.Metrics()
 			if err == nil && uint64(now.Last-now.Snapshot) > 2*uint64(f.Plan.Cluster.LogEntries)+uint64(now.Term) {
 				f.Fail(result.SlowStable, "the log of %s has grown to %d entries", m.Name, now.Last-now.Snapshot)

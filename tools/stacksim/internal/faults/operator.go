@@ -95,8 +95,8 @@ func (f *fault) planConcurrentProcedure() {
 	})
 }
 
-// awaitSecondOperators waits until all commands of a second operator have ended. Call it before an action that such a stalled
-// command could legitimately undo.
+// awaitSecondOperators waits until all commands of a second operator have ended. Such a command may stall and take effect
+// much later, so call this method before any action that the command could legitimately undo.
 func (in *injector) awaitSecondOperators() {
 	in.Await(result.Recovers, "the second operator", func() error {
 		if in.secondCommands > 0 {

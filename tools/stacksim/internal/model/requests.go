@@ -101,8 +101,8 @@ func (m *Model) BeginKeyRestore(backup Page) {
 	m.present().mergedItems = append(m.present().mergedItems, backup.Items...)
 }
 
-// checkCause checks that a caller or a restore asked for an executed command. It returns false for commands that have no Request:
-// expiry ticks, invalid commands, lock operations, and the commands of an unfinished key-by-key restore.
+// checkCause checks that the command of step s was requested by a caller or by a restore. It returns false for commands that
+// have no Request: expiry ticks, invalid commands, lock operations, and the commands of an unfinished key-by-key restore.
 func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	command := s.command
 	restores := func(item Item) bool {

@@ -26,7 +26,8 @@ func (w *World) BudgetedDialer(dial memnet.Dialer) memnet.Dialer {
 			byAddress[address] = &addressBudget{client: name, address: address}
 		}
 		at := byAddress[address]
-		if at.dials.fullAt > w.Now() { // Count a check only if earlier dials have used up part of the limit, so that the check could fail.
+		// With an unused budget, the check below can't fail, so the report must not count the invariant as evaluated.
+		if at.dials.fullAt > w.Now() {
 			w.Evaluate(result.DialBudget)
 		}
 		if !at.dials.spend(w.Now(), dialBudget) {
