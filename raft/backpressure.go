@@ -50,7 +50,7 @@ func (u *uncommittedSizes) release(commit Index) {
 	u.count -= done
 }
 
-// truncate stops counting the entry at the index from, and all later entries. The sizes of single entries are unknown,
+// truncate stops counting all entries whose index is at least from. The sizes of single entries are unknown,
 // so a batch that is cut in two keeps all its bytes. The count may therefore be too high, but is never too low.
 func (u *uncommittedSizes) truncate(from Index) {
 	for u.count > 0 && u.index[u.count-1] >= from {
@@ -72,9 +72,9 @@ func (u *uncommittedSizes) truncate(from Index) {
 	}
 }
 
-// fit chooses the whole batches that fit into one Append. The batches begin right after the index prev, end at or
-// before the index last, and take at most maxBytes. fit returns their last index and an upper bound on their size. It
-// returns false if no batch begins right after prev, or if not even the first batch fits.
+// fit chooses the whole batches that fit into one Append. The batches must begin at index prev+1, lie within the range
+// (prev, last], and take at most maxBytes. fit returns their last index and an upper bound on their size. It returns
+// false if no batch begins at index prev+1, or if not even the first batch fits.
 func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32, bool) {
 	from := uint32(0)
 	start := u.releasedBytes

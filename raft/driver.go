@@ -250,8 +250,8 @@ func (d *Driver) HonorEarlierLease(timeout Duration) {
 	d.node.election.noVoteBefore = max(d.node.election.noVoteBefore, d.node.after(timeout))
 }
 
-// silenceDeadline returns the time at which the leader will have been silent for an election timeout, and the driver
-// should report the leader as lost (see [Driver.HintAtSilence]). It returns the constant never if there is nothing to
+// silenceDeadline returns when the driver should report the leader as lost, which is one election timeout after the
+// node last heard from the leader (see [Driver.HintAtSilence]). It returns the constant never if there is nothing to
 // report, for example because the node is not a follower.
 func (d *Driver) silenceDeadline() Instant {
 	n := &d.node
@@ -306,7 +306,7 @@ func (d *Driver) WantsSnapshot() bool {
 	return d.wantsSnapshot && d.applied >= d.node.previousConfig.index
 }
 
-// Next fills the slice into with the next committed entries for the state machine, and returns how many there are. If
+// Next fills the given slice with the next committed entries for the state machine, and returns how many there are. If
 // those entries have been compacted, it returns the snapshot that the state machine must load instead. Either way, call
 // Applied before you call Next again. Next returns nothing once the storage has failed.
 //

@@ -31,8 +31,9 @@ func (d *Driver) acceptPayload(payload *Payload) bool {
 	return true
 }
 
-// acceptEntries reports whether the entries of an Append have the indexes, the term and the total size that the message
-// states, and whether they end with a configuration exactly if the message says so.
+// acceptEntries reports whether the entries of an Append match the message. They must have the indexes, the term and
+// the total size that the message states. If [Message.Configured] is set, the last entry must be a configuration, and
+// no other entry may ever be a configuration.
 func (d *Driver) acceptEntries(entries []Entry) bool {
 	m := &d.input.Message
 	bytes := uint32(0)

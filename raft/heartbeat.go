@@ -9,8 +9,9 @@ type heartbeat struct {
 	roundStart Instant // when the latest round began
 	confirmed  uint64  // the number of the latest confirmed round
 
-	// For each slot, echoedRound is the latest round that the member has echoed in this term, and echoedStart is the
-	// start time of the latest round that the member has echoed without rejecting the leader's read lease. These fields
+	// For each peer's slot, echoedRound is the latest round that the peer has echoed in this term. echoedStart is the
+	// start time of the latest round in which the peer has also promised not to vote while the leader's lease lasts. The
+	// leader's own slot is set to the current round and the current time just before the arrays are used. These fields
 	// are not in the type peer, because quorumValue takes an array.
 	echoedRound [MaxMembers]uint64
 	echoedStart [MaxMembers]uint64

@@ -100,8 +100,8 @@ type Storage interface {
 	// Configuration fills in the configuration of the ConfigurationChange entry at the given index. It returns false if
 	// there is no such entry.
 	Configuration(Index, *Configuration) bool
-	// Entries reads the entries from first to last, or as many as fit, into the slice, and returns their number. It
-	// returns 0 if the store does not hold the entry at first.
+	// Entries reads the entries with indexes in [first, last] into the slice, or as many as fit, and returns how many it
+	// has read. It returns 0 if the store has no entry whose index is first.
 	//
 	// It stops after a ConfigurationChange. It stops before an entry that is from another term, is damaged, or would
 	// take the total data over maxBytes, although the first entry alone may exceed maxBytes. The entries' data must

@@ -74,7 +74,7 @@ func (t *termRuns) runEnd(index Index) Index {
 }
 
 // canAppendTerm reports whether the table can take entries of the given term: the table has a free place, or the
-// entries continue the last run, or the first run ends at or before the index commit and can be dropped.
+// entries continue the last run, or the first run is committed and can therefore be dropped.
 func (t *termRuns) canAppendTerm(term Term, commit Index) bool {
 	return t.count < MaxTermRuns || t.lastTerm() == term || t.runEnd(t.first[0]) <= commit
 }
@@ -94,7 +94,7 @@ func (t *termRuns) extend(last Index, term Term) {
 	t.last = last
 }
 
-// truncate removes the entry at the index from, which must be above base, and all later entries.
+// truncate removes all entries whose index is at least from. The parameter from must be above base.
 func (t *termRuns) truncate(from Index) {
 	for t.count > 0 && t.first[t.count-1] >= from {
 		t.count--
@@ -104,8 +104,8 @@ func (t *termRuns) truncate(from Index) {
 	t.last = from - 1
 }
 
-// compact removes the entries from the start of the table up to and including the index through, which must be in
-// (base, last] and becomes the new base.
+// compact removes entries from the start of the table. The parameter through is the last index to remove. It must be
+// in (base, last], and becomes the new base.
 func (t *termRuns) compact(through Index) {
 	run := t.termRunOf(through)
 	term := t.term[run]

@@ -10,9 +10,9 @@ func (n *Node) useConfiguration(c *Configuration, index Index) {
 	n.selfSlot = n.config.Find(n.self)
 }
 
-// rollBackConfiguration returns to the previous configuration if the newest configuration's entry is at or after the
-// index from, where the log is being truncated (§4.1). The previous configuration is committed, so the node never has
-// to go back further.
+// rollBackConfiguration returns to the previous configuration if a truncation removes the newest configuration's entry
+// (§4.1). The parameter from is the first index that is removed. The previous configuration is committed, so the node
+// never has to go back further.
 func (n *Node) rollBackConfiguration(from Index) {
 	if n.config.index >= from {
 		n.config = n.previousConfig
@@ -61,9 +61,8 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 	n.appendConfiguration(&next, out)
 }
 
-// responsive returns the leader and the peers that it has really heard from within the last election timeout. Unlike
-// inContact, it leaves out the peers that have not yet acknowledged anything in this term, which a new leader only
-// presumes to be alive.
+// responsive returns the result of inContact, without the peers that have acknowledged neither an entry nor a heartbeat
+// in this term. A new leader only presumes that such peers are alive (see [Node.resetPeer]).
 func (n *Node) responsive() MemberSet {
 	set := n.inContact()
 	for rest := set &^ n.selfSlot; rest != 0; rest &= rest - 1 {
@@ -110,9 +109,9 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	return Refusal{}
 }
 
-// caughtUp reports whether the only member of the set bit is a learner that can become a voter without stalling the
-// cluster (§4.2.1). The learner must have replied within an election timeout, and must either have all committed
-// entries or be storing new entries about as fast as the leader appends them (see [pace]).
+// caughtUp reports whether a member, given as a set of one slot, is a learner that can become a voter without stalling
+// the cluster (§4.2.1). The learner must be in contact with the leader, and must either have all committed entries or
+// be storing new entries about as fast as the leader appends them (see [pace]).
 func (n *Node) caughtUp(bit MemberSet) bool {
 	p := &n.peers[bit.lowest()]
 	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || (p.pace.keepsUp && !p.full))

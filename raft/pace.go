@@ -83,8 +83,8 @@ func (n *Node) diskWait() Duration {
 func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeout }
 
 // fitterVoters returns the voters whose disks are so much faster than the leader's disk that they should lead instead.
-// The set is empty while the leader has waited for its disk for less than an election timeout, and after that holds
-// every slot if the wait has reached Settings.StallTimeout, or if that setting is 0.
+// The set is empty until the leader has waited for its disk for an election timeout. If the wait has also reached
+// Settings.StallTimeout, which may be 0, any voter is better than the leader, and the set holds every slot.
 func (n *Node) fitterVoters() MemberSet {
 	wait := n.diskWait()
 	switch {

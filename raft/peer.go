@@ -16,7 +16,7 @@ type peer struct {
 	next           Index   // nextIndex: the next entry to send
 	commitSent     Index   // the highest commit index that the leader has sent to the peer
 	snapshotOffset uint64  // the offset of the first snapshot chunk that the peer has not acknowledged
-	lastContact    Instant // when the peer last replied
+	lastContact    Instant // when the peer last replied, or when this record was created if it has not replied yet
 	sentInRound    uint64  // the heartbeat round during which the last Append or snapshot chunk was sent
 
 	pace pace
@@ -115,8 +115,8 @@ func (p *peer) dropInflight(count uint8) {
 	p.count -= count
 }
 
-// probe restarts replication to the peer, as a new attempt in which the leader sends one Append at a time, beginning at
-// the index next. Whatever was in flight is presumed lost.
+// probe restarts replication to the peer at the given index, as a new attempt in which the leader sends one Append at a
+// time. Whatever was in flight is presumed lost.
 func (p *peer) probe(next Index) {
 	p.attempt++
 	p.mode = probing
@@ -127,8 +127,8 @@ func (p *peer) probe(next Index) {
 	p.dropInflight(p.count)
 }
 
-// stream restarts replication to the peer, as a new attempt in which the leader sends the entries from the index next
-// on without waiting for replies.
+// stream restarts replication to the peer at the given index, as a new attempt in which the leader sends Appends without
+// waiting for replies.
 func (p *peer) stream(next Index) {
 	p.probe(next)
 	p.mode = streaming

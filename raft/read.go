@@ -169,7 +169,8 @@ func (n *Node) sendReadRequest(out *Effects) {
 }
 
 // receiveReadIndex records a follower's request for a read index. The leader replies only once a quorum has
-// acknowledged a heartbeat round that started after the request arrived, just as it does for its own reads.
+// acknowledged a heartbeat round that started after the request arrived, just as it does for its own reads. A node
+// that is not the leader, or does not know the sender, rejects the request at once.
 func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 	m := &in.Message
 	bit := n.findPeer(m.From)

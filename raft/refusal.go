@@ -47,7 +47,8 @@ const (
 	// NoLease: the leader cannot serve a [Lease] read, because it holds no valid lease now, or [Settings.LeaseReads] is
 	// off.
 	NoLease
-	// ClockUnfit: LeaseReads needs a clock that counts suspended time.
+	// ClockUnfit: [Settings.LeaseReads] is on, but the clock does not advance while the machine is suspended (see
+	// [Clock.CountsSuspendedTime]).
 	ClockUnfit
 	// BadSettings: a setting is out of its range.
 	BadSettings

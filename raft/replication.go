@@ -219,8 +219,8 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 	if !full {
 		agreed = m.Last
 	}
-	// This node's entries after the index agreed have not been compared with the leader's log. They may be left over
-	// from a deposed leader, so they must not be committed even if the leader's commit index is higher.
+	// Beyond the last agreed index, this node's entries have not been compared with the leader's log. They may be left
+	// over from a deposed leader, so they must not be committed even if the leader's commit index is higher.
 	n.learnCommit(min(m.Commit, agreed))
 	if m.Last > m.Index || m.Probe {
 		n.acknowledge(m.From, n.intactUpTo(agreed, in), m.Round, out).Full = full
@@ -280,8 +280,8 @@ func (n *Node) lastMatching(prev Index, m *Message) Index {
 	return min(n.log.runEnd(prev+1), m.Last)
 }
 
-// appendFrom appends the received entries, starting at the index from, and returns false if they do not fit. Any
-// entries that the log has from that index on conflict with the leader's entries, and are removed first.
+// appendFrom appends the received entries whose index is at least from, and returns false if they do not fit. If the
+// log already has entries at such indexes, they conflict with the leader's entries, and are removed first.
 //
 // A conflict is the only reason to truncate the log (§3.5), because messages can be delayed or duplicated. In this
 // example, each number is the term of an entry:
@@ -332,7 +332,7 @@ func (n *Node) entriesFit(in *Input) bool {
 	return uint64(in.Room.Entries) >= need && in.Room.Bytes >= m.Bytes && n.canAppendTerm(m.EntryTerm)
 }
 
-// truncate removes the entry at the index from, and all later entries. If the newest configuration is among those
+// truncate removes all entries whose index is at least from. If the newest configuration is among the removed
 // entries, the node returns to the previous configuration (§4.1).
 func (n *Node) truncate(from Index, out *Effects) {
 	assert(from > n.commit, "a committed entry was about to be removed")

@@ -15,10 +15,10 @@ func (s *Settings) check() Code {
 	return OK
 }
 
-// stickiness returns how long a voter denies votes after it has heard from a leader (§4.2.3). That time is one
-// heartbeat interval less than the shortest election timeout, because the voters may have heard from the leader a
-// little later than the first candidate did. With a whole timeout, they would still protect the failed leader when that
-// candidate asks.
+// stickiness returns how long a voter denies votes after it has heard from a leader (§4.2.3): the shortest
+// election timeout minus one heartbeat interval. When a leader fails, its last message may reach some voters later than
+// others. Without the margin, the later voters could still be denying votes when the first follower times out and asks
+// for their votes.
 func (s *Settings) stickiness() Duration { return s.ElectionTimeout - s.Heartbeat }
 
 // lease returns how long a leader may serve reads after the start of a heartbeat round that a quorum has acknowledged

@@ -91,7 +91,8 @@ func (n *Node) finishCompaction(out *Effects) {
 	n.compact(through, out)
 }
 
-// compact discards the log up to and including the index through, which a durable snapshot must cover.
+// compact discards the start of the log. The parameter through is the last index to discard, and a durable snapshot
+// must cover that index.
 func (n *Node) compact(through Index, out *Effects) {
 	if term, known := n.log.termAt(through); known && through > n.log.base && out.CompactIndex == 0 {
 		out.CompactIndex = through
@@ -225,7 +226,7 @@ func (n *Node) storeChunk(m *Message, s *Snapshot, out *Effects) {
 	n.requestChunk(m.From, out)
 }
 
-// continues reports whether a chunk of the snapshot s, sent by the member from, belongs to the transfer in progress.
+// continues reports whether a chunk belongs to the transfer in progress, given the chunk's sender and its snapshot.
 func (i *incomingSnapshot) continues(from Member, s *Snapshot) bool {
 	mine := &i.snapshot
 	return i.active && i.from == from && mine.Index == s.Index && mine.Term == s.Term &&

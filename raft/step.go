@@ -64,9 +64,9 @@ type Input struct {
 // Effects is the output of a step: what to write, and what to send.
 //
 // The caller first issues the writes, numbered consecutively from FirstWrite, in this order: hard state, truncation,
-// entries, chunk, snapshot, repair, compaction. It reads the hard state, the configuration and the snapshot to write
-// from the node. The caller then sends each message as soon as the write that the message's After field names is
-// durable.
+// entries, chunk, snapshot, repair, compaction. Effects does not contain the hard state, the configuration or the
+// snapshot, so the caller gets them from the node. The caller then sends the messages. Each message must wait until the
+// write with the number [Message.After] is durable.
 type Effects struct {
 	Refusal Refusal
 

@@ -63,7 +63,7 @@ func (n *Node) advanceTransfer(slot int) {
 }
 
 // transferToBestVoter starts a transfer to the voter with the highest match index. It considers only the voters that
-// are in the set among, and from which the leader has heard within the last election timeout. It does nothing if there
+// are in the given set, and from which the leader has heard within the last election timeout. It does nothing if there
 // is no such voter, or if a transfer is already in progress.
 func (n *Node) transferToBestVoter(among MemberSet) {
 	if n.leadership.transferTarget != (Member{}) {
