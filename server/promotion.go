@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math/bits"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -38,14 +39,17 @@ func (p *peerState) hasLoaded(electedAt raft.Index, now time.Time, electionTimeo
 	return p.digested >= max(p.awaited, electedAt, 1) && !mayStop
 }
 
-// promotesTooEarly reports whether this server leads, and a configuration would give a vote to a learner that has not
-// loaded the state. A cluster whose feature level has no digests has no proof to wait for.
+// promotesTooEarly reports whether this server leads, and a configuration would risk the quorum by giving a vote to a
+// learner that has not loaded the state. A cluster whose feature level has no digests has no proof to wait for.
 func (m *mainLoop) promotesTooEarly(next *raft.Configuration) bool {
 	n := m.driver.Node()
 	if n.Role() != raft.Leader || !m.state.HasDigest {
 		return false
 	}
 	current, _ := n.Configuration()
+	if addsSpareVoter(current, next) {
+		return false
+	}
 	for slot, member := range next.Members {
 		isPromoted := next.Voters>>slot&1 == 1 && current.Find(member)&current.Learners != 0
 		if isPromoted && !m.comparison.stateOf(member).hasLoaded(m.leaders.lastAtElection, m.now, m.config.ElectionTimeout) {
@@ -53,4 +57,20 @@ func (m *mainLoop) promotesTooEarly(next *raft.Configuration) bool {
 		}
 	}
 	return false
+}
+
+// addsSpareVoter reports whether the configuration next keeps all voters of current, and adds a voter without raising the
+// quorum, as a third or a fifth voter does. The cluster loses nothing if such a voter fails. Waiting would do harm instead:
+// while one of three voters is being replaced, the failure of another would stop the cluster for as long as a Restore takes,
+// and leave no leader to promote the learner afterwards.
+func addsSpareVoter(current, next *raft.Configuration) bool {
+	var kept raft.MemberSet
+	for slot, member := range next.Members {
+		if next.Voters>>slot&1 == 1 {
+			kept |= current.Find(member) & current.Voters
+		}
+	}
+	before := bits.OnesCount16(uint16(current.Voters))
+	after := bits.OnesCount16(uint16(next.Voters))
+	return kept == current.Voters && after/2 == before/2
 }

@@ -21,7 +21,7 @@ type Server[Call, Calls any] interface {
 	// any other term.
 	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
 	// Change is the server's Change, but is refused if the members have changed after the entry seen, or if it would
-	// promote a learner that has not loaded the state.
+	// raise the quorum by promoting a learner that has not loaded the state.
 	Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error
 	// Backup is the server's Backup, but calls to for the writer once the index of the state is known.
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error

@@ -100,7 +100,7 @@ func (f *fault) invite(m *world.Machine) {
 }
 
 // failToLoad sometimes calls attempt, which tries to add a new server, while that server's state machine can't load
-// snapshots. Such a server must not become a voter, because it stops and would then make a quorum harder to reach.
+// snapshots. Such a server stops, so it must not become a voter if that makes a quorum harder to reach.
 func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	c := &f.Plan.Cluster
 	if c.Machine == plan.Store || c.Machine == plan.Typed || m.HasState || f.Plan.Diagnose || f.oneIn(4) {
@@ -116,8 +116,8 @@ func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	if m.HasVotedOrAcked() && !m.HasState {
 		f.Result.Events["new servers that fail to load the state"]++
 		f.Evaluate(result.Members)
-		if f.Model.IsVoter(m.Self) {
-			f.Fail(result.Members, "%s has become a voter without having loaded the state", m.Name)
+		if f.Model.HasRaisedQuorum(m.Self) {
+			f.Fail(result.Members, "%s has raised the quorum without having loaded the state", m.Name)
 		}
 	}
 	m.FailsToLoad = false

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -61,10 +62,18 @@ func partOf(c *raft.Configuration, member raft.Member) Role {
 	return NonMember
 }
 
-// IsVoter reports whether the latest committed configuration gives a member a vote.
-func (m *Model) IsVoter(member raft.Member) bool {
-	committed := m.present().configurations
-	return len(committed) > 0 && partOf(&committed[len(committed)-1], member) == Voter
+// HasRaisedQuorum reports whether the last committed promotion of a member has left an even number of voters, who need a
+// larger quorum than they would without that member.
+func (m *Model) HasRaisedQuorum(member raft.Member) (raised bool) {
+	wasVoter := false
+	for _, c := range m.present().configurations {
+		isVoter := partOf(&c, member) == Voter
+		if isVoter != wasVoter {
+			raised = isVoter && bits.OnesCount16(uint16(c.Voters))%2 == 0
+		}
+		wasVoter = isVoter
+	}
+	return raised
 }
 
 // ChangeMembers records the start of an operator's membership command. If the command succeeds, call the returned function, which
