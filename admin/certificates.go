@@ -14,18 +14,40 @@ import (
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
+// callbackTimeout ends the context of the certificate callbacks that wait, so that a scrape of the metrics does not time out.
+const callbackTimeout = 2 * time.Second
+
+// presentedCertificates returns the certificate that is presented now for each use, as far as that is known. All uses are
+// asked at once, so that a callback that waits takes no time from the others.
+func (c *Config) presentedCertificates(ctx context.Context) map[string]*x509.Certificate {
+	ctx, cancel := context.WithTimeout(ctx, callbackTimeout)
+	defer cancel()
+	presented := map[string]*x509.Certificate{}
+	var mutex sync.Mutex
+	var askers sync.WaitGroup
+	for use, settings := range c.Certificates {
+		askers.Go(func() {
+			if leaf := presentedBy(ctx, settings); leaf != nil {
+				mutex.Lock()
+				defer mutex.Unlock()
+				presented[use] = leaf
+			}
+		})
+	}
+	askers.Wait()
+	return presented
+}
+
+// reportsCertificates is false under 'driftless serve', which checks its files itself, because they have the CAs too.
+func (c *Config) reportsCertificates() bool {
+	return !c.problems().IsReserved(problems.ExpiringCertificate)
+}
+
 // reportCertificates puts the certificates that expire soon, or are not valid, on the server's list of problems. The
 // alert relies on that list, because only the server knows a certificate's lifetime.
-func (c *Config) reportCertificates() {
+func (c *Config) reportCertificates(presented map[string]*x509.Certificate) {
 	list := c.problems()
-	if list.IsReserved(problems.ExpiringCertificate) { // 'driftless serve' checks its files, which have the CAs too.
-		return
-	}
-	for use, settings := range c.Certificates {
-		leaf := presentedBy(settings)
-		if leaf == nil {
-			continue
-		}
+	for use, leaf := range presented {
 		found, text := problems.OfValidity("the certificate for "+use, leaf, time.Now())
 		for _, kind := range []*problems.Kind{problems.ExpiringCertificate, problems.InvalidCertificate} {
 			if kind == found {
@@ -39,19 +61,19 @@ func (c *Config) reportCertificates() {
 
 // presentedBy returns the certificate that is presented now, or nil if that is unknown. A callback may rightly rely on
 // the TCP connection and the server name of a real client, so its panic is not reported as a bug of the application.
-func presentedBy(settings *tls.Config) *x509.Certificate {
+func presentedBy(ctx context.Context, settings *tls.Config) *x509.Certificate {
 	if settings == nil {
 		return nil
 	}
 	var shown *tls.Certificate
 	if settings.GetCertificate != nil {
-		shakeHands(func(hello *tls.ClientHelloInfo) { shown, _ = settings.GetCertificate(hello) }, func(*tls.CertificateRequestInfo) {})
+		shakeHands(ctx, func(h *tls.ClientHelloInfo) { shown, _ = settings.GetCertificate(h) }, func(*tls.CertificateRequestInfo) {})
 	}
 	if shown == nil && len(settings.Certificates) > 0 {
 		shown = &settings.Certificates[0]
 	}
 	if shown == nil && settings.GetClientCertificate != nil { // settings for peers serve through GetConfigForClient
-		shakeHands(func(*tls.ClientHelloInfo) {}, func(r *tls.CertificateRequestInfo) { shown, _ = settings.GetClientCertificate(r) })
+		shakeHands(ctx, func(*tls.ClientHelloInfo) {}, func(r *tls.CertificateRequestInfo) { shown, _ = settings.GetClientCertificate(r) })
 	}
 	if shown == nil || len(shown.Certificate) == 0 {
 		return nil
@@ -60,15 +82,10 @@ func presentedBy(settings *tls.Config) *x509.Certificate {
 	return leaf
 }
 
-// handshakeTimeout ends the context of a callback that waits, so that a scrape of the metrics does not time out.
-const handshakeTimeout = 2 * time.Second
-
 // shakeHands runs a TLS handshake within this process, and calls a function where each end chooses its certificate. Only
 // package tls can give their arguments a context. A callback that panicked for lack of one could leave its mutex locked or
 // its [sync.Once] used up, and then fail the handshakes of real clients.
-func shakeHands(atServer func(*tls.ClientHelloInfo), atClient func(*tls.CertificateRequestInfo)) {
-	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
-	defer cancel()
+func shakeHands(ctx context.Context, atServer func(*tls.ClientHelloInfo), atClient func(*tls.CertificateRequestInfo)) {
 	serverEnd, clientEnd := net.Pipe()
 	server := tls.Server(serverEnd, &tls.Config{
 		ClientAuth: tls.RequestClientCert, SessionTicketsDisabled: true,

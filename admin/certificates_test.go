@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -98,6 +99,31 @@ func TestACertificateCallbackMayUseItsContext(t *testing.T) {
 		if got := scraped(t, config, "driftless_certificate_expiry_timestamp_seconds", name); got == 0 {
 			t.Errorf("%s: got no expiry, want that of the callback's certificate", name)
 		}
+	}
+}
+
+// Prometheus would drop all metrics of a scrape that waited for each callback in turn.
+func TestCertificateCallbacksThatWaitShareOneDeadlineInAScrape(t *testing.T) {
+	var mutex sync.Mutex
+	deadlines := map[time.Time]bool{}
+	await := func(ctx context.Context) (*tls.Certificate, error) {
+		<-ctx.Done()
+		deadline, _ := ctx.Deadline()
+		mutex.Lock()
+		defer mutex.Unlock()
+		deadlines[deadline] = true
+		return nil, ctx.Err()
+	}
+	waiting := &tls.Config{
+		GetCertificate:       func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return await(h.Context()) },
+		GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) { return await(r.Context()) },
+	}
+	config := &admin.Config{
+		Server: startEmbedded(t, nil).Server(), Certificates: map[string]*tls.Config{"clients": waiting, "peers": waiting},
+	}
+	scraped(t, config, "driftless_certificate_expiry_timestamp_seconds", "")
+	if len(deadlines) != 1 {
+		t.Errorf("got %d deadlines, want 1", len(deadlines))
 	}
 }
 

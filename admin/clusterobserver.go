@@ -44,7 +44,9 @@ func (o *clusterObserver) run(ctx context.Context) {
 }
 
 func (o *clusterObserver) observe(ctx context.Context) {
-	o.config.reportCertificates()
+	if o.config.reportsCertificates() {
+		o.config.reportCertificates(o.config.presentedCertificates(ctx))
+	}
 	metrics, err := o.config.Server.Metrics(ctx)
 	if err != nil {
 		return // the server has ended: the console says so, and the history has a gap

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
 	"runtime"
 	"slices"
@@ -28,6 +29,7 @@ type scrape struct {
 	service  *api.StatusResponse // nil: there is none
 
 	refusedCertificates uint64
+	certificates        map[string]*x509.Certificate // by their use
 }
 
 // emitFunc reports a value of a metric, and the value of its label if it has one.
@@ -208,10 +210,8 @@ var metrics = []metric{
 		"while drift stays below it.", read: func(r *scrape, e emitFunc) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder is recording.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
 	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emitFunc) {
-		for use, settings := range r.config.Certificates {
-			if leaf := presentedBy(settings); leaf != nil {
-				e(float64(leaf.NotAfter.Unix()), use)
-			}
+		for use, leaf := range r.certificates {
+			e(float64(leaf.NotAfter.Unix()), use)
 		}
 	}},
 }
@@ -284,9 +284,12 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	c.config.reportCertificates()
+	presented := c.config.presentedCertificates(ctx)
+	if c.config.reportsCertificates() {
+		c.config.reportCertificates(presented)
+	}
 	refused := hosting.ServerOf(c.config.Server).RefusedCertificates().Load()
-	r := &scrape{current, c.config, c.observer, c.config.problems().Present(), c.config.serviceStatus(ctx), refused}
+	r := &scrape{current, c.config, c.observer, c.config.problems().Present(), c.config.serviceStatus(ctx), refused, presented}
 	for i := range metrics {
 		m := &metrics[i]
 		d := m.description()

@@ -21,7 +21,7 @@ func TestMetricsKeepTheirPromises(t *testing.T) {
 			p.Add(strings.Trim(cells[0], "|` "), cells[1]+by)
 		}
 	}
-	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}, new(clusterObserver), nil, nil, 0}
+	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}, new(clusterObserver), nil, nil, 0, nil}
 	for _, m := range metrics {
 		value := func(labels ...string) {
 			if len(labels) > 0 {
