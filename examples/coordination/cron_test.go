@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -125,7 +126,7 @@ func TestJobsWithDifferentNamesAreIndependent(t *testing.T) {
 			{named("report"), "monday", false},
 			{named("cleanup"), "monday", false},
 			{named("report"), "lock", true},
-			{named("report/done"), "monday", true}, // Unescaped, its lock would be the report's key for the period "lock".
+			{named("report/done"), "monday", true},
 		})
 	})
 }
@@ -150,10 +151,28 @@ func TestRunOnceSharesItsPeriodsWithCallersThatKnowOnlyTheLastPeriod(t *testing.
 func TestTheLastPeriodIsRememberedAfterItsKeyHasExpired(t *testing.T) {
 	withClient(t, func(t *testing.T, c *client.Client) {
 		expectCalls(t, c, []call{{RunOnce, "january", true}})
-		if _, err := c.Transact(t.Context(), nil, client.Change{Key: "cron/done/january", Delete: true}); err != nil {
+		key := cronKeys{prefix: "cron/"}.done("january")
+		if _, err := c.Transact(t.Context(), nil, client.Change{Key: key, Delete: true}); err != nil {
 			t.Fatal(err)
 		}
 		expectCalls(t, c, []call{{RunOnce, "january", false}})
+	})
+}
+
+func TestDeletingTheLastPeriodRunsTheJobAgain(t *testing.T) {
+	withClient(t, func(t *testing.T, c *client.Client) {
+		expectCalls(t, c, []call{{RunOnce, "january", true}})
+		if _, err := c.Transact(t.Context(), nil, client.Change{Key: "cron/done", Delete: true}); err != nil {
+			t.Fatal(err)
+		}
+		expectCalls(t, c, []call{{RunOnce, "january", true}})
+	})
+}
+
+func TestAPeriodMayBeLongerThanAKey(t *testing.T) {
+	long := strings.Repeat("x", 2000)
+	withClient(t, func(t *testing.T, c *client.Client) {
+		expectCalls(t, c, []call{{RunOnce, long, true}, {RunOnce, "next", true}, {RunOnce, long, false}})
 	})
 }
 

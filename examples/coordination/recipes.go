@@ -6,6 +6,8 @@ package coordination
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"log"
 	"net/url"
 	"time"
@@ -33,14 +35,14 @@ func RunJobOnce(ctx context.Context, c *client.Client, name, period string, job 
 
 // RunOnce is [RunJobOnce] for a cluster that has only one job. All callers share the keys "cron/lock" and "cron/done",
 // so a second job with the same period would be skipped. RunOnce remembers the last completed period permanently, and
-// forgets it 12 hours after a different period has completed. Labels that alternate, such as "monday" and "tuesday", can
+// forgets it six hours after a different period has completed. Labels that alternate, such as "monday" and "tuesday", can
 // therefore be reused, but a job that always passes the same label runs only once.
 //
 // RunOnce can share a job with the shell recipe in docs/program/recipes.md, and with older versions of RunOnce. However,
 // that recipe and those versions store and check only the last completed period, in "cron/done". As long as any machine
 // uses them, an earlier period can therefore run a second time.
 func RunOnce(ctx context.Context, c *client.Client, period string, job func(context.Context) error) error {
-	return runOnce(ctx, c, cronKeys{prefix: "cron/", retention: 12 * time.Hour}, period, job)
+	return runOnce(ctx, c, cronKeys{prefix: "cron/", retention: 6 * time.Hour}, period, job)
 }
 
 // cronKeys names the keys of one job.
@@ -55,8 +57,11 @@ func (k cronKeys) lock() string { return k.prefix + "lock" }
 // last returns the key whose value is the last completed period.
 func (k cronKeys) last() string { return k.prefix + "done" }
 
-// done returns the key whose existence shows that a period was completed.
-func (k cronKeys) done(period string) string { return k.prefix + "done/" + url.PathEscape(period) }
+// done returns the key whose existence shows that a period was completed. The key's name has a hash of the period, so that a
+// label may have any length and any bytes.
+func (k cronKeys) done(period string) string {
+	return fmt.Sprintf("%sdone/%x", k.prefix, sha256.Sum256([]byte(period)))
+}
 
 func runOnce(ctx context.Context, c *client.Client, keys cronKeys, period string, job func(context.Context) error) error {
 	lock, err := c.Lock(ctx, keys.lock(), nil, ttl)
@@ -65,13 +70,15 @@ func runOnce(ctx context.Context, c *client.Client, keys cronKeys, period string
 	}
 	defer unlock(lock) //nolint:errcheck // A lock that can't be released expires after its TTL.
 
-	_, done, err := c.Get(ctx, keys.done(period), client.Linearizable)
-	if err != nil || done {
-		return err
-	}
 	last, found, err := c.Get(ctx, keys.last(), client.Linearizable)
 	if err != nil {
 		return err
+	}
+	if found { // An operator who deletes the last period wants the job to run again.
+		_, done, err := c.Get(ctx, keys.done(period), client.Linearizable)
+		if err != nil || done {
+			return err
+		}
 	}
 	previous := string(last.Value)
 	if !found || previous != period {
