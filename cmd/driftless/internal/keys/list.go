@@ -2,6 +2,7 @@ package keys
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,6 +105,9 @@ func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Rang
 				"or run 'driftless cluster backup FILE' and 'driftless kv export --backup FILE'")
 		}
 		if r.After != "" {
+			if errors.Is(err, context.Canceled) { // The timeout of a page cancels the context.
+				err = cmp.Or(context.Cause(ctx), err)
+			}
 			err = operator.Partial(errors.New("the list is incomplete: " + operator.MessageOf(err)))
 		}
 		yield(client.Page{}, err)
