@@ -380,8 +380,8 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 			case c.unnamed && refusal != nil:
 				p.fail(answer.GetNumber(), c, refusal)
 			default:
-				if answer.GetError() == nil && p.ticks-c.queuedAt <= suspectAfterTicks {
-					via.noteQuickAnswer(c.cluster != 0)
+				if answer.GetError() == nil {
+					via.noteAnswer(p.ticks-c.queuedAt, c.cluster != 0)
 				}
 				delete(p.waiting, answer.GetNumber())
 				c.answer = answer
