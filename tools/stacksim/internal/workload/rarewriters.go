@@ -20,7 +20,7 @@ const (
 )
 
 // WriteRarely starts one client for each of [plan.ApplicationEntries], which writes every ten seconds until the context ends.
-// The faults must stay the same meanwhile. The run fails if a client resends its writes more than resendsMax times in total.
+// The faults must stay the same meanwhile. The run fails if a client resends its writes more often than the manual allows.
 func (wl *Workload) WriteRarely(ctx context.Context) {
 	var writers sync.WaitGroup
 	for _, entry := range plan.ApplicationEntries() {
@@ -39,6 +39,7 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 	for repetitions := 0; seeded.Sleep(ctx, rarePause); {
 		put := wl.newPut(rareKey, 0)
 		*h.rareKeysSent = 0
+		begun := time.Now()
 		if wl.perform(ctx, "a rare writer", via, put, plan.LongDeadline) != nil {
 			continue
 		}
@@ -46,6 +47,9 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 		// With slow disks no server refuses a write, so even a resend that never reaches the log is needless.
 		if wl.world.HasSlowDisks() {
 			copies = max(copies, *h.rareKeysSent-1)
+		}
+		if copies > 0 && time.Since(begun) > longWriteTime {
+			copies--
 		}
 		repetitions += copies
 		if repetitions > resendsMax {

@@ -28,6 +28,8 @@ const (
 	searchTime = 13 * time.Second
 	// resendsMax is how often docs/program/failover.md lets a client resend its writes to a slow cluster.
 	resendsMax = 10
+	// longWriteTime is how long a write must take for docs/program/failover.md to allow one more resend.
+	longWriteTime = 5 * time.Second
 	// symptomTime is longer than the time that servers need to report that requests keep failing.
 	symptomTime = 15 * time.Second
 )
