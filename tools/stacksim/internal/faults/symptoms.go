@@ -68,7 +68,9 @@ func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
 	// Slow lookups make all servers look silent, and a single server with a closed port gives no status at all.
 	canTell := f.HasQuorum() && f.LookupTime == 0 && len(f.Members()) > 1
 	for _, b := range faulty {
-		if canTell && len(b.symptoms) > 0 {
+		// Another hardship may have kept the log from filling, and a server that has tried no snapshot has nothing to report.
+		isLatent := !b.at.HasFailedToSave && !slices.ContainsFunc(b.symptoms, func(s string) bool { return s != problems.UnsavedState.Name })
+		if canTell && len(b.symptoms) > 0 && !isLatent {
 			f.awaitStatus(warningTime, "does not point to "+b.at.Name, func(now *clusterview.Status) bool { return pointsTo(now, b) })
 		}
 	}

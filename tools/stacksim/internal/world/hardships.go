@@ -22,6 +22,8 @@ type MachineHardships struct {
 	ClosedClientPort, ClosedPeerPort int
 	// While FailingSnapshots is positive, a custom state machine fails to save its state.
 	FailingSnapshots int
+	// HasFailedToSave says that FailingSnapshots has made a snapshot fail since that hardship last began.
+	HasFailedToSave bool
 	// Unreachable lists the hosts of the clients that can't reach this machine.
 	Unreachable []string
 	// GetsPeerAddresses says that the server is started with the current addresses of all members.
@@ -59,8 +61,10 @@ func (m *Machine) countsForQuorum() bool {
 }
 
 // CanServe reports whether this machine can serve a client on the given host, provided that the cluster has a quorum.
+// A server that is still opening its directory can't, and on a slow disk that takes many syncs.
 func (m *Machine) CanServe(client string) bool {
-	return m.countsForQuorum() && m.Partitions == 0 && m.ClosedClientPort == 0 && !slices.Contains(m.Unreachable, client)
+	hasOpened := m.Process != nil && m.Process.Service != nil
+	return hasOpened && m.countsForQuorum() && m.Partitions == 0 && m.ClosedClientPort == 0 && !slices.Contains(m.Unreachable, client)
 }
 
 // HasQuorum reports whether a majority of the members are running voters that no persistent fault has put out of service.

@@ -44,12 +44,21 @@ func (m *customMachine) load(from io.Reader) statemachine.Damage {
 	return m.store.LoadStream(from)
 }
 
+// mustFail reports whether a hardship makes this attempt to save the state fail, and records such a failure.
+func (s savedState) mustFail() bool {
+	if s.host.FailingSnapshots == 0 {
+		return false
+	}
+	s.host.HasFailedToSave = true
+	return true
+}
+
 // SnapshotBytes implements [statemachine.State].
 func (s savedState) SnapshotBytes() int { return len(s.stamp) + s.store.SnapshotBytes() }
 
 // Save implements [statemachine.State].
 func (s savedState) Save(into []byte) int {
-	if len(into) < s.SnapshotBytes() || s.host.FailingSnapshots > 0 {
+	if len(into) < s.SnapshotBytes() || s.mustFail() {
 		return 0
 	}
 	return copy(into, s.stamp) + s.store.Save(into[len(s.stamp):])
@@ -57,7 +66,7 @@ func (s savedState) Save(into []byte) int {
 
 // WriteTo implements [io.WriterTo].
 func (s savedState) WriteTo(to io.Writer) (int64, error) {
-	if s.host.FailingSnapshots > 0 {
+	if s.mustFail() {
 		return 0, errSnapshotFails
 	}
 	stamped, err := bytes.NewReader(s.stamp).WriteTo(to)
