@@ -34,9 +34,10 @@ func (m *Machine) existingData() *kv.Store {
 }
 
 // dataAtStart returns the data that the application loads into an in-memory state machine at startup. The manual allows this data
-// to change once the server has saved or loaded a snapshot, so some plans then load different data.
+// to change once the server has logged that it has saved its first state or loaded a snapshot, so some plans then load
+// different data.
 func (m *Machine) dataAtStart() *kv.Store {
-	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.snapshot > 0 {
+	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.needsNoInitialData {
 		return dataWith("later")
 	}
 	return m.existingData()
