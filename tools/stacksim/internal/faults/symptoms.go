@@ -65,8 +65,9 @@ func pointsTo(now *clusterview.Status, b faultyMachine) bool {
 // expectFaultsNamed demands that the status points to each faulty machine that has symptoms, provided that there is a quorum. It also
 // picks one of the servers that were hit last. If that server keeps refusing requests, it must report the problem failing-requests.
 func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
-	// Slow lookups make all servers look silent, and a single server with a closed port gives no status at all.
-	canTell := f.HasQuorum() && f.LookupTime == 0 && len(f.Members()) > 1
+	// Slow lookups make all servers look silent, and without an open client port there is no status at all.
+	isOpen := func(m *world.Machine) bool { return m.Outages == 0 && m.ClosedClientPort == 0 }
+	canTell := f.HasQuorum() && f.LookupTime == 0 && len(f.Members()) > 1 && slices.ContainsFunc(f.Members(), isOpen)
 	for _, b := range faulty {
 		// Another hardship may have kept the log from filling, and a server that has tried no snapshot has nothing to report.
 		isLatent := !b.at.HasFailedToSave && !slices.ContainsFunc(b.symptoms, func(s string) bool { return s != problems.UnsavedState.Name })
