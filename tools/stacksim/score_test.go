@@ -77,7 +77,10 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 	case result.WatchComplete, result.AllOrNothing:
 		return p.Load.Watchers > 0
 	case result.WatchTimely: // Only a hardship keeps a server away for as long as a watcher stays there.
-		return p.Load.Watchers+p.Load.Mirrors > 0 && p.Has(plan.CutLinks)
+		isolates := func(f plan.Fault) bool {
+			return slices.ContainsFunc(f.Hardships, func(h plan.Hardship) bool { return h.Kind == plan.CutLinks })
+		}
+		return p.Load.Watchers+p.Load.Mirrors > 0 && slices.ContainsFunc(p.Faults, isolates)
 	case result.SlowServes, result.SlowStable, result.SlowCatchesUp:
 		return p.Has(plan.PersistentSlowness)
 	case result.BadDataRefused, result.ReportsTrue:

@@ -48,8 +48,8 @@ func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 		if wl.world.HasSlowDisks() {
 			copies = max(copies, *h.rareKeysSent-1)
 		}
-		if copies > 0 && time.Since(begun) > longWriteTime {
-			copies--
+		if time.Since(begun) > longWriteTime {
+			copies = max(0, copies-2) // The one more attempt may go to a follower first, which redirects it.
 		}
 		repetitions += copies
 		if repetitions > resendsMax {
