@@ -477,7 +477,13 @@ func expectDelayOnlyWithOtherData(t *testing.T, hasOwnVersions bool, isReached f
 				time.Sleep(5 * time.Millisecond)
 			}
 			begun, got := time.Now(), ""
-			expect.Success(l, l.Services[id].Server().Read(l.Ctx, raft.Stale, func() { got = l.files[id].rows }))
+			read := func() error { return l.Services[id].Server().Read(l.Ctx, raft.Stale, func() { got = l.files[id].rows }) }
+			err := read()
+			if refusal, is := errors.AsType[*server.Error](err); is && refusal.Code == raft.NoLeader && wantDelay {
+				l.Leader() // Split votes have outlasted the time for which one read waits.
+				err = read()
+			}
+			expect.Success(l, err)
 			if took, want := time.Since(begun), rows[l.Leader()-1]; got != want || (took > 0) != wantDelay {
 				l.Errorf("got the last row %q after %v, want %q with a delay: %t",
 					strings.TrimPrefix(got, manyRows), took, strings.TrimPrefix(want, manyRows), wantDelay)
