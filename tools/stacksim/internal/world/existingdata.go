@@ -35,9 +35,9 @@ func (m *Machine) existingData() *kv.Store {
 
 // dataAtStart returns the data that the application loads into an in-memory state machine at startup. The manual allows this data
 // to change once the server has logged that it has saved its first state or loaded a snapshot, so some plans then load
-// different data.
+// different data. The snapshot must also be durable.
 func (m *Machine) dataAtStart() *kv.Store {
-	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.needsNoInitialData {
+	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.needsNoInitialData && m.promised.snapshot > 0 {
 		return dataWith("later")
 	}
 	return m.existingData()
