@@ -477,7 +477,9 @@ func expectDelayOnlyWithOtherData(t *testing.T, hasOwnVersions bool, isReached f
 				time.Sleep(5 * time.Millisecond)
 			}
 			begun, got := time.Now(), ""
-			read := func() error { return l.Services[id].Server().Read(l.Ctx, raft.Stale, func() { got = l.files[id].rows }) }
+			read := func() error {
+				return l.Services[id].Server().Read(l.Ctx, raft.Stale, func() { got = l.files[id].rows })
+			}
 			err := read()
 			if refusal, is := errors.AsType[*server.Error](err); is && refusal.Code == raft.NoLeader && wantDelay {
 				l.Leader() // Split votes have outlasted the time for which one read waits.
