@@ -47,7 +47,7 @@ func TestTheSourceGetsTheStateBackIfItsDatabaseWasEmptiedBeforeItsFirstSnapshot(
 	withLedgerFiles(t, [3]string{"a", "a", "a"}, equalRows, func(l *ledgerFiles) {
 		l.Start()
 		for _, file := range l.files {
-			file.saveTime = 25 * time.Second
+			file.setSaveTime(25 * time.Second)
 		}
 		l.bootstrap(1, 2, 3)
 		expect.Success(l, l.write(" new"))

@@ -63,7 +63,7 @@ func TestALeaderThatSavesItsStateSlowlyKeepsLeading(t *testing.T) {
 	withLedgerFiles(t, differentHeads, equalRows, func(l *ledgerFiles) {
 		l.Start()
 		for _, file := range l.files {
-			file.saveTime = 8 * time.Second
+			file.setSaveTime(8 * time.Second)
 		}
 		l.bootstrap(1, 2, 3)
 		l.firstLeader()
@@ -199,7 +199,7 @@ func TestAMemberWhoseStateIsSlowToArriveIsReadyOnlyIfAQuorumHoldsTheState(t *tes
 		withLedgerFiles(t, heads, equalRows, func(l *ledgerFiles) {
 			l.Start()
 			for _, file := range l.files {
-				file.saveTime = 20 * time.Second
+				file.setSaveTime(20 * time.Second)
 			}
 			l.bootstrap(1, 2)
 			l.firstLeader()

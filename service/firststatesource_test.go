@@ -66,10 +66,19 @@ func (l *ledgerFile) Commit(key string, record []byte) error {
 
 func (l *ledgerFile) Record(key string) ([]byte, error) { return l.records[key], nil }
 
+// setSaveTime changes how long a snapshot takes, while a server may be using the file.
+func (l *ledgerFile) setSaveTime(takes time.Duration) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.saveTime = takes
+}
+
 func (l *ledgerFile) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	if l.cannotSave.Load() {
 		return nil, nil, errors.New("no space for a temporary file")
 	}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
 	text, takes := l.head+"\n"+l.rows, l.saveTime
 	return func(to io.Writer) error {
 		time.Sleep(takes)
@@ -302,7 +311,7 @@ func TestServersThatRestartWhileTheInitialStateIsChosenAgreeOnIt(t *testing.T) {
 	for after := 400 * time.Millisecond; after < 2500*time.Millisecond; after += 130 * time.Millisecond {
 		withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
 			for _, file := range l.files {
-				file.saveTime = 300 * time.Millisecond
+				file.setSaveTime(300 * time.Millisecond)
 			}
 			l.Start()
 			l.bootstrap(1, 2, 3)
@@ -426,7 +435,7 @@ func TestAServerThatLacksTheInitialStateForLongRefusesStaleReads(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
 		l.Start()
 		for _, file := range l.files {
-			file.saveTime = 5 * time.Second
+			file.setSaveTime(5 * time.Second)
 		}
 		l.bootstrap(1, 2, 3)
 		lacking := l.Follower()

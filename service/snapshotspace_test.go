@@ -150,7 +150,7 @@ func TestEmptyDatabasesThatAreSavedDifferentlyCauseNoWarning(t *testing.T) {
 func TestASnapshotThatHangsIsAProblemUntilItContinues(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, [3]string{}, func(l *ledgerFiles) {
 		l.Start()
-		l.files[1].saveTime = 6 * time.Minute
+		l.files[1].setSaveTime(6 * time.Minute)
 		l.bootstrap(1, 2, 3)
 		var got [3]bool
 		for i, after := range []time.Duration{290 * time.Second, 20 * time.Second, time.Minute} {
