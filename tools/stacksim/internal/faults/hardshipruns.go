@@ -164,10 +164,11 @@ func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 		}
 		for _, m := range f.Members() {
 			// The manual allows twice the limit, because a follower may store that much to help a new leader commit. Each term
-			// may also add one entry, the new leader's no-op.
+			// may also add one entry, the new leader's no-op. Snapshot counts only what is on the disk, so it is compared with
+			// Durable: a follower whose disk hangs still replaces its log with snapshots in memory.
 			now, err := m.Metrics()
-			if err == nil && uint64(now.Last-now.Snapshot) > 2*uint64(f.Plan.Cluster.LogEntries)+uint64(now.Term) {
-				f.Fail(result.SlowStable, "the log of %s has grown to %d entries", m.Name, now.Last-now.Snapshot)
+			if err == nil && uint64(now.Durable) > uint64(now.Snapshot)+2*uint64(f.Plan.Cluster.LogEntries)+uint64(now.Term) {
+				f.Fail(result.SlowStable, "the log of %s has grown to %d entries", m.Name, now.Durable-now.Snapshot)
 			}
 		}
 	}
