@@ -374,7 +374,11 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 		refusal := p.server.acceptCluster(ctx, response.GetCluster())
 		p.mutex.Lock()
 		p.noteRunning(response.GetRunning())
+		// A server whose state machine hangs still reports the failure of each call that its caller has given up. Such
+		// reports must not end a stall, or callers with short deadlines would never leave that server.
+		endsStall := len(response.GetAnswers()) == 0
 		for _, answer := range response.GetAnswers() {
+			endsStall = endsStall || p.waiting[answer.GetNumber()] != nil || answer.GetError() == nil
 			switch c := p.waiting[answer.GetNumber()]; {
 			case c == nil:
 			case c.unnamed && refusal != nil:
@@ -388,7 +392,9 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 				close(c.done)
 			}
 		}
-		p.restartStall()
+		if endsStall {
+			p.restartStall()
+		}
 		p.mutex.Unlock()
 	}
 }
