@@ -127,6 +127,13 @@ func TestAReleasedHistoryKeepsTheTimeoutOfItsLeases(t *testing.T) {
 	}
 }
 
+func TestAReleasedHistoryKeepsTheLimitsOfItsLog(t *testing.T) {
+	want := LogSize{Entries: 1 << 20, Bytes: 1 << 30}
+	if got := Read(directoryAt(released.Unpack(t, "0.14.0/problems"))).LogLimit; got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestARefusalIsStoredAtOnce(t *testing.T) {
 	k := openKeeper(t, "")
 	answer := oldcopy.Answer{From: 2, Remembered: oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 1, Count: 1}}}

@@ -23,6 +23,12 @@ func TestAReleasedRecordOfExactNamesIsRead(t *testing.T) {
 	}
 }
 
+func TestAReleasedRecordKeepsItsPeerName(t *testing.T) {
+	if got, want := releasedNames(t, "0.14.0/peer-names-exact").Name, "peers.apps.svc"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestAReleasedRecordOfAWildcardIsRead(t *testing.T) {
 	got, err := x509.ParseCertificate(releasedNames(t, "0.13.0/peer-names-wildcard").Wildcards[2])
 	if want := []string{"*.apps.svc"}; err != nil || !slices.Equal(got.DNSNames, want) {
