@@ -141,3 +141,22 @@ func TestADistantClientKeepsItsFirstStream(t *testing.T) {
 		expect.Success(c, expect.ErrOf(tunnelToLeader(c).Put(fixtures.WithTimeout(c, 8*roundTrip), "a", nil)))
 	})
 }
+
+// The client limits its connections, so those that it opened here would be missing in a later fault.
+func TestASteadyWriterOpensNoConnectionsWhileTheDisksAreSlow(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		through := clientOfMembers(c)
+		change(c, through.Client)
+		time.Sleep(10 * time.Second) // The client connects to all members.
+		before := through.opened.Load()
+		slowAllSyncs(c, time.Second)
+		for range 100 {
+			expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
+		}
+		if got := through.opened.Load() - before; got != 0 {
+			c.Errorf("got %d new connections, want none", got)
+		}
+		slowAllSyncs(c, 0)
+		time.Sleep(3 * time.Second)
+	})
+}
