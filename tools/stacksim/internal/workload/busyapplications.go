@@ -29,9 +29,10 @@ func (a *application) isFailoverDue() bool {
 }
 
 // writeSteadily starts writes at a fixed rate during a failover, even if earlier writes are still waiting for their responses.
+// Each of those writes needs a session, so in a tiny session table they would only evict each other.
 func (a *application) writeSteadily(ctx context.Context) {
 	var writes sync.WaitGroup
-	for a.isFailoverDue() && seeded.Sleep(ctx, steadyInterval) {
+	for a.isFailoverDue() && a.sessionsMax() > tinySessionsMax && seeded.Sleep(ctx, steadyInterval) {
 		writes.Go(func() { _ = a.send(ctx, a.newPut(busyKey, steadyBytes)) }) // send has recorded the error.
 	}
 	writes.Wait()

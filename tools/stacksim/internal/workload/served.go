@@ -146,7 +146,8 @@ func (a *application) checkWait() {
 
 // mayResendValue reports whether the link to a load balancer is so slow that the client may think a large value is stuck.
 func (a *application) mayResendValue() bool {
-	return a.Habit == plan.LargeValues && a.Entry.IsBalancer() && a.ByteTime > plan.SlowestByteTime/4
+	looksBalanced := a.Entry.IsBalancer() || (a.Entry == plan.Tunnel && a.world.HasSlowDisks())
+	return a.Habit == plan.LargeValues && looksBalanced && a.ByteTime > plan.SlowestByteTime/4
 }
 
 // isSearching reports whether the application's Go client may be trying each member in turn to find a watch's next
