@@ -151,6 +151,9 @@ func (p *Process) Pause(duration time.Duration) {
 	}
 }
 
+// IsPaused reports whether a pause is in effect.
+func (p *Process) IsPaused() bool { return time.Now().Before(p.pausedUntil) }
+
 // Resume ends a pause within a second. All goroutines of the process resume at the same virtual time, because gRPC could otherwise
 // loop endlessly in a resumed goroutine, waiting for a goroutine that is still paused.
 func (p *Process) Resume() {

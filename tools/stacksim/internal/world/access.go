@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -110,18 +111,31 @@ func (w *World) ChangeAccessRules(ctx context.Context) {
 			seeded.OneOf(m.writeRules, m.writeRules, m.rewriteRules)(text)
 			seeded.Sleep(ctx, rand.N(200*time.Millisecond))
 		}
+		w.awaitRules(ctx, count)
+		if ctx.Err() == nil {
+			w.Result.Events["changes of rules"]++
+			w.Model.EndRuleChange()
+		}
+	}
+}
+
+// awaitRules waits until each running server has logged that so many rules are in force. A paused server may take any time.
+func (w *World) awaitRules(ctx context.Context, count int) {
+	lacksRules := func(m *Machine) bool {
+		p := m.Process
+		return p != nil && p.config.Access != "" && ctx.Err() == nil && !strings.Contains(p.rules, fmt.Sprintf("rules=%d ", count))
+	}
+	for slices.ContainsFunc(w.Machines, lacksRules) {
 		w.Await(result.Access, "the new rules", func() error {
 			for _, m := range w.Machines {
-				if p := m.Process; p != nil && p.config.Access != "" && ctx.Err() == nil &&
-					!strings.Contains(p.rules, fmt.Sprintf("rules=%d ", count)) {
-					return fmt.Errorf("%s has last logged %q", m.Name, p.rules)
+				if lacksRules(m) && !m.Process.IsPaused() {
+					return fmt.Errorf("%s has last logged %q", m.Name, m.Process.rules)
 				}
 			}
 			return nil
 		})
-		if ctx.Err() == nil {
-			w.Result.Events["changes of rules"]++
-			w.Model.EndRuleChange()
+		for slices.ContainsFunc(w.Machines, func(m *Machine) bool { return lacksRules(m) && m.Process.IsPaused() }) {
+			time.Sleep(time.Second)
 		}
 	}
 }
