@@ -149,17 +149,20 @@ func (f *fault) checkService(faulty []faultyMachine) {
 
 // expectBoundedCost checks that elections, logs and retries stay bounded while the hardships remain unchanged until end. The returned
 // function waits until end. One election per server is allowed, because a fault such as a full log hits each leader in turn.
+// Each restart may cause one more, because a server whose database can't commit stops again and again.
 func (f *fault) expectBoundedCost(end time.Time) (finish func()) {
 	lasting, cancel := context.WithDeadline(context.Background(), end)
 	var writers sync.WaitGroup
 	writers.Go(func() { f.clients.WriteRarely(lasting) })
-	before := f.Result.Events[world.ElectionsWon]
+	electionsBefore := f.Result.Events[world.ElectionsWon]
+	startsBefore := f.Result.Events[world.ServerStarts]
 	return func() {
 		defer cancel()
 		writers.Wait()
 		f.RestartAwaitTimeout()
 		f.Evaluate(result.SlowStable)
-		if won := f.Result.Events[world.ElectionsWon] - before; won > len(f.Members()) {
+		restarts := f.Result.Events[world.ServerStarts] - startsBefore
+		if won := f.Result.Events[world.ElectionsWon] - electionsBefore; won > len(f.Members())+restarts {
 			f.Fail(result.SlowStable, "the servers have won %d elections while the faults stayed the same", won)
 		}
 		for _, m := range f.Members() {

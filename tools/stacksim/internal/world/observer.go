@@ -17,8 +17,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// ElectionsWon is the name of the counter in Result.Events that counts the elections won by any server.
-const ElectionsWon = "elections won"
+// These counters in Result.Events are read by the invariants.
+const (
+	ElectionsWon = "elections won"
+	ServerStarts = "starts of servers"
+)
 
 // An observer reports the actions of one server process to the model. It implements [probe.Observer].
 type observer struct {
