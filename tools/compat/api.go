@@ -80,7 +80,9 @@ func (comp *comparison) incompatibleChanges(ctx context.Context, apidiff, module
 		return nil, comp.baselineError(err)
 	}
 	today := filepath.Join(comp.new.source, module)
-	printed, err := output(ctx, today, withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
+	// Without the tag, a board's example would seem to be removed if a slow test is its only file for this machine.
+	withSlowTests := append([]string{"GOFLAGS=-tags=slow -buildvcs=false"}, withoutWorkspace...)
+	printed, err := output(ctx, today, withSlowTests, apidiff, "-m", "-incompatible", exported, name)
 	shorten := strings.NewReplacer(modulePath+"/", "", "- ./", strings.TrimPrefix(module+"/", "./"), "- ", "")
 	var changes []string
 	for line := range strings.Lines(printed) {
