@@ -12,8 +12,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // impairClientLinks impairs both directions between the clients' host and all servers and balancers.
@@ -158,5 +161,30 @@ func TestASteadyWriterOpensNoConnectionsWhileTheDisksAreSlow(t *testing.T) {
 		}
 		slowAllSyncs(c, 0)
 		time.Sleep(3 * time.Second)
+	})
+}
+
+// A sluggishMachine takes two seconds for each command, as a database on a slow disk does.
+type sluggishMachine struct{ statemachine.Machine }
+
+func (sluggishMachine) Apply(raft.Index, []byte) []byte {
+	time.Sleep(2 * time.Second)
+	return nil
+}
+
+// While the follower applies a command, it answers no health check, so the client's only link is silent again and again.
+func TestAWriterResendsLittleThroughATunnelToABusyFollower(t *testing.T) {
+	adapt := func(_ raft.ID, config *service.Config) { config.Machine = sluggishMachine{kv.New(1)} }
+	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
+		through := tunnelToFollower(c)
+		const writes = 40
+		for range writes {
+			expect.Success(c, expect.ErrOf(through.Apply(fixtures.WithTimeout(c, time.Minute), countedMark)))
+			time.Sleep(5 * time.Second)
+		}
+		// Some writes are still resent, because the client tries spare links meanwhile, and may change to one.
+		if got, most := through.marks.Load(), int64(writes*17/10); got > most {
+			c.Errorf("got %d copies of the writes, want at most %d", got, most)
+		}
 	})
 }
