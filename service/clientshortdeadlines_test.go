@@ -29,7 +29,9 @@ var hastyCallers = []hastyCaller{
 	{700 * time.Millisecond, 4 * time.Second},
 }
 
-func (h hastyCaller) String() string { return fmt.Sprintf("deadline %v, pause %v", h.deadline, h.pause) }
+func (h hastyCaller) String() string {
+	return fmt.Sprintf("deadline %v, pause %v", h.deadline, h.pause)
+}
 
 // expectService repeats a call until it succeeds. A call that fails after the bound is one too many.
 func (h hastyCaller) expectService(c *fixtures.Cluster, bound time.Duration, call func(context.Context) error) {
