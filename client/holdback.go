@@ -76,7 +76,7 @@ func (s *server) takeLivenessProbe(since time.Time) bool {
 		return false
 	}
 	s.servers.liveness.sentAt = time.Now()
-	return s.spareBudget.take(spareBurst, spareInterval)
+	return s.spareBudget.take()
 }
 
 func (s *servers) endLivenessProbe(isAnswered bool) {

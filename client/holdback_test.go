@@ -246,7 +246,7 @@ func TestALivenessProbeKeepsToTheLimitOnConnections(t *testing.T) {
 		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 			member, dials := f.silentMember(neverConnect)
 			for range taken {
-				member.spareBudget.take(spareBurst, spareInterval)
+				member.spareBudget.take()
 			}
 			member.probeLiveness(time.Now())
 			time.Sleep(time.Second)

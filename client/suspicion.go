@@ -154,18 +154,16 @@ func (p *sparePacing) note(isMember bool) {
 	p.next = p.last.Add(p.pause - rand.N(p.pause/5))
 }
 
-// A budget limits the spare links to one address, or all its dials. A backoff alone can't, because it begins anew after
-// each success: a slow cluster behind a load balancer passes each examination in the end, and a server that keeps
-// crashing accepts a connection after each restart. The zero value is full.
-type budget struct{ fullAt time.Time }
+// A spareBudget limits the spare links to one address across examinations. A slow cluster behind a load balancer passes
+// each examination in the end, so the pacing alone would begin anew with every slow request. The zero value is full.
+type spareBudget struct{ fullAt time.Time }
 
-// take reports whether the budget allows another connection, and counts that connection. A full budget allows a burst of
-// connections, and then one for each interval.
-func (b *budget) take(burst int, interval time.Duration) bool {
-	if time.Until(b.fullAt) > time.Duration(burst-1)*interval {
+// take reports whether the budget allows another connection, and counts that connection.
+func (b *spareBudget) take() bool {
+	if time.Until(b.fullAt) > (spareBurst-1)*spareInterval {
 		return false
 	}
-	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + interval)
+	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + spareInterval)
 	return true
 }
 

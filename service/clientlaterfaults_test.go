@@ -5,7 +5,6 @@ package service_test
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -188,33 +187,4 @@ func TestAWriterResendsLittleThroughATunnelToABusyFollower(t *testing.T) {
 			c.Errorf("got %d copies of the writes, want at most %d", got, most)
 		}
 	})
-}
-
-// gRPC redials quickly after each connection that has worked, so a server that keeps crashing gets the most attempts.
-func TestAClientKeepsToItsLimitOfAttemptsWhileItsServerKeepsCrashing(t *testing.T) {
-	for _, downtime := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond} {
-		fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
-			crashing := c.Follower()
-			var attempts atomic.Int64
-			through := clientOfBalancer(c, func() raft.ID {
-				attempts.Add(1)
-				return crashing
-			})
-			began := time.Now()
-			stop := every(50*time.Millisecond, func() {
-				_, _, _ = through.Get(fixtures.WithTimeout(c, time.Second), "a", client.Linearizable)
-			})
-			for range 100 {
-				c.Kill(crashing)
-				time.Sleep(downtime)
-				c.Start(crashing)
-				time.Sleep(400 * time.Millisecond)
-			}
-			stop()
-			if got, most := attempts.Load(), 40+int64(4*time.Since(began).Seconds()); got > most {
-				c.Errorf("downtimes of %v: got %d attempts, want at most %d", downtime, got, most)
-			}
-			expect.Success(c, expect.ErrOf(through.Put(fixtures.WithTimeout(c, 2*time.Second), "a", nil)))
-		})
-	}
 }

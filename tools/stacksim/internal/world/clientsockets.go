@@ -89,13 +89,14 @@ func (s *clientSocket) Write(data []byte) (int, error) {
 	return s.Conn.Write(data)
 }
 
-// Close implements [net.Conn]. If the server or the network ended the connection, the client is allowed one extra handshake,
-// because the documented rate limit does not count the replacement of such a connection.
+// Close implements [net.Conn]. If the server or the network ended the connection, the client is allowed one extra handshake
+// and its quick redials, because the documented rate limits do not count the replacement of such a connection.
 func (s *clientSocket) Close() error {
 	reenter, wasOpen := seeded.LeaveTemporarily(), !s.isClosed
 	s.isClosed = true
 	if wasOpen && s.isCounted && (s.isEndedByServer || memnet.IsEnded(s.Conn)) {
 		s.at.handshakes.grant()
+		s.at.dials.free = quickRedials // Unused redials don't add up, or they would hide a later storm of dials.
 	}
 	reenter()
 	return s.Conn.Close()

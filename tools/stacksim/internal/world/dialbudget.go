@@ -24,6 +24,10 @@ var (
 	dialBudget = budget{burst: 40, interval: 250 * time.Millisecond}
 )
 
+// quickRedials is how many dials the manual allows to replace a connection that has worked, since the backoff then begins anew.
+// A budget that also limited these dials was tried, and cost locks behind a load balancer that kept restarting.
+const quickRedials = 10
+
 func (b budget) String() string {
 	return fmt.Sprintf("%d, and one more for each %v", b.burst, b.interval)
 }
