@@ -102,14 +102,17 @@ func (h *host) close() {
 	h.http.CloseIdleConnections()
 }
 
-// anyServer returns the address of a random member. While World.Quiet is set, it prefers the members that are running.
-func (wl *Workload) anyServer() string {
+// anyServer returns the address of [Workload.anyMember].
+func (wl *Workload) anyServer() string { return wl.anyMember().Address() }
+
+// anyMember returns a random member. While World.Quiet is set, it prefers the members that are running.
+func (wl *Workload) anyMember() *world.Machine {
 	members := wl.world.Members()
 	running := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool { return m.Process == nil })
 	if wl.world.Quiet && len(running) > 0 {
 		members = running
 	}
-	return seeded.OneOf(members...).Address()
+	return seeded.OneOf(members...)
 }
 
 var errClusterUnknown = errors.New("not sent, since the cluster's number is not known yet")

@@ -30,6 +30,7 @@ type watcher struct {
 	// waiting says that the watcher has an open HTTP stream, as far as the watcher can tell.
 	waiting bool
 	began   time.Duration
+	server  *world.Machine // An HTTP watcher is connecting or connected to this server, which is nil at other times.
 }
 
 func (w *watcher) covers(revision uint64) bool { return w.tracked != nil && w.tracked.Covers(revision) }
@@ -184,9 +185,11 @@ func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (e
 		if w.tracked.Latest == math.MaxUint64 {
 			query.Del("after")
 		}
-		to := destination{address: t.anyServer(), cluster: cluster}
+		w.server = t.anyMember()
+		to := destination{address: w.server.Address(), cluster: cluster}
 		w.waiting, w.began = false, t.world.Now()
 		err = t.readLines(ctx, t.newRequest(to, http.MethodGet, "/v1/watch", query, nil), w)
+		w.server = nil
 		t.checkEnd(w, err)
 	}
 	return err
@@ -256,9 +259,14 @@ func (wl *Workload) checkMirror(name, prefix string, before *model.Watch, revisi
 // checkWatchers returns an error unless every watcher has received all changes up to the revision.
 func (wl *Workload) checkWatchers(revision uint64) error {
 	for _, w := range wl.watchers {
-		if !w.covers(revision) {
-			return w.errorBefore(revision)
+		if w.covers(revision) {
+			continue
 		}
+		// An HTTP watcher draws its servers at random, so it may wait for a dead server many times in a row.
+		if w.server != nil && w.server.Process == nil {
+			wl.world.RestartAwaitTimeout()
+		}
+		return w.errorBefore(revision)
 	}
 	return nil
 }
