@@ -15,12 +15,12 @@
 //  1. Write the version number, such as 0.8.0, into internal/version/VERSION, and add its section to CHANGELOG.md.
 //     Update the other files that name the version with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Move the files of internal/checks/surface/next to released/0.8.0, and commit.
-//  2. If a format has changed, have that commit write samples with internal/checks/released/make, and name it in
-//     docs/internals/formats.md. Add the links of new messages and alerts to
-//     internal/checks/laws/testdata/releasedlinks.txt.
+//  2. If a format has changed, run internal/checks/released/make for that commit. The script writes the sample files
+//     that the tests keep. Name the commit in docs/internals/formats.md. If new log lines, errors or alerts link to
+//     the manual, add those links to internal/checks/laws/testdata/releasedlinks.txt.
 //  3. Run .ci/run --all, and fix what fails.
-//  4. Have adapters/go.mod require the last commit, which works without tags. Write it as v0.0.0-TIME-HASH: the
-//     commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
+//  4. In adapters/go.mod, require the last commit by its pseudo-version, which needs no tag. Write it as
+//     v0.0.0-TIME-HASH: the commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
 //  5. Tag the commit as v0.8.0, and again as adapters/v0.8.0 for that module, and push the tags. The workflow
 //     .github/workflows/release.yml then runs this command, and attaches the files to the release.
 //  6. Write the next number with -dev into VERSION, update the other files as in step 1, add the release to

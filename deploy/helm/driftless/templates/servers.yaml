@@ -31,7 +31,8 @@ spec:
   # The built-in rolling update could stop a server while another server is down, so it is disabled here, and the
   # rollout controller replaces the pods instead.
   {{- if eq $strategy "OnDelete" }}
-  # The null removes the default partition from a StatefulSet that was created without a strategy.
+  # Kubernetes fills in rollingUpdate for a StatefulSet that was created without a strategy, but rejects that field
+  # together with OnDelete. The null deletes the field during an upgrade.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ include "driftless.heldPartition" . }}}}

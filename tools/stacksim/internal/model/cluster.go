@@ -107,9 +107,9 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	c.compare(r, s, "loading")
 }
 
-// skipTo adds placeholders for the entries up to index, if the cluster has not applied a command yet. A server may load a snapshot
-// of entries that the model has not seen, because a leader takes a snapshot of the initial state before any server applies an
-// entry. Such a snapshot covers no commands, so it must contain exactly the keys with which the cluster began.
+// skipTo adds placeholders for the entries up to index, if the cluster began empty and has not applied a command yet. A server may
+// load a snapshot of entries that the model has not seen, because a leader takes a snapshot of the initial state before any server
+// applies an entry. Such a snapshot covers no commands, so it must contain exactly the keys with which the cluster began.
 func (c *cluster) skipTo(index uint64) {
 	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
 		skipped := &step{entry: entry{index: c.last().index + 1}, isSkipped: true}
