@@ -35,8 +35,8 @@ type heldMessages struct {
 	messages  [maxHeld]Message
 }
 
-// add holds a message until its write is durable. If there is no room, add drops the message, which is safe because the
-// network could lose the message too.
+// add holds a message until its write is durable. If there is no room, add drops the message or an older
+// acknowledgement, which is safe because the network could lose either of them too.
 func (h *heldMessages) add(m *Message) {
 	if h.count == maxHeld && !h.dropOlderReply(m) {
 		return

@@ -20,7 +20,7 @@ type writeProgress struct {
 	issued       uint64  // the number of the last write that the node has requested
 	persisted    uint64  // the number of the last write that is known to be durable
 	hardState    uint64  // the number of the last write of the term and the vote, which every message waits for
-	pendingSince Instant // when the node began to wait for the oldest pending write
+	pendingSince Instant // when the node began to wait for its next write to complete
 	durable      Index   // the log is durable up to this index
 
 	// These fields are a queue of the pending writes that extend the log. For each write, they hold its number and the
@@ -98,7 +98,9 @@ func (n *Node) saveHardState(out *Effects) {
 
 // canAppendTerm reports whether the node's table of term runs (see [termRuns]) can take entries of the given term. A
 // full table makes room by dropping its first run, while the storage keeps that run's entries. A restart rebuilds the
-// table from the storage and has to drop the same run, so the run must be durable as well as committed.
+// table from the storage and has to drop the same run, which it can do only if it knows that the run is committed.
+// saveCommit stores the commit index for that purpose, but the stored commit index never exceeds the durable log, so
+// the run must be durable as well as committed.
 func (n *Node) canAppendTerm(term Term) bool {
 	return n.log.canAppendTerm(term, min(n.commit, n.writes.durable))
 }

@@ -69,9 +69,10 @@ func (n *Node) mayCampaign() bool {
 		(n.config.index > n.commit && n.previousConfig.Find(n.self)&n.previousConfig.allVoters() != 0)
 }
 
-// fitToLead reports whether the node could make progress as leader: no write has been pending for an election timeout,
-// the log has room for a no-op, and no received snapshot is waiting for its digest to be checked. fitToLead does not
-// check for damaged entries, because one caller, receiveFetchReply, campaigns despite the damage.
+// fitToLead reports whether the node could make progress as leader: it has waited less than an election timeout for its
+// next write to complete, the log has room for a no-op, and no received snapshot is waiting for its digest to be
+// checked. fitToLead does not check for damaged entries, because one caller, receiveFetchReply, campaigns despite the
+// damage.
 func (n *Node) fitToLead() bool {
 	return !n.diskSlow() && n.hasRoomToLead() && !n.incoming.checking
 }

@@ -79,7 +79,7 @@ func (n *Node) diskWait() Duration {
 	return n.since(n.writes.pendingSince)
 }
 
-// diskSlow reports whether a write has been pending for an election timeout.
+// diskSlow reports whether the node has waited for an election timeout for its next write to complete.
 func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeout }
 
 // fitterVoters returns the voters whose disks are so much faster than the leader's disk that they should lead instead.
@@ -103,15 +103,16 @@ func (n *Node) fitterVoters() MemberSet {
 }
 
 // storingVote reports whether the rules for slow disks are enabled and the node's term or vote is not durable yet. An
-// election is then under way, so the node neither starts nor answers a pre-vote. Its pre-vote messages would be held
-// until the same write completes, and would start the next election just as the current election ends.
+// election is then under way, so the node answers no pre-vote, and starts none when its election timer fires. Its
+// pre-vote messages would be held until the same write completes, and would start the next election just as the current
+// election ends.
 func (n *Node) storingVote() bool {
 	return n.toleratesSlowness() && n.writes.persisted < n.writes.hardState
 }
 
 // allowForSlowVotes restarts the election timer once the node's term and vote are durable, unless a leader is known. It
-// extends the timeout by twice the time that the write took, because the other voters may need as long to store their
-// votes, and may have to finish an earlier write first.
+// extends the timeout by twice the time for which the node has just waited for its disk (see [Node.diskWait]), because
+// the other voters may need as long to store their votes, and may have to finish an earlier write first.
 func (n *Node) allowForSlowVotes() {
 	if n.leader != (Member{}) {
 		return

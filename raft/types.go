@@ -145,8 +145,8 @@ type Settings struct {
 	Heartbeat Duration
 	// MaxMessageBytes limits the command data in one Append message, and therefore in one proposal.
 	MaxMessageBytes uint32
-	// MaxInflightBytes limits the data that the leader has sent to one peer without an acknowledgement. It must be at
-	// least MaxMessageBytes.
+	// MaxInflightBytes limits the data in the Appends that the leader has sent to one peer without an acknowledgement.
+	// The last Append may take the total over the limit. The value must be at least MaxMessageBytes.
 	MaxInflightBytes uint32
 	// MaxUncommittedBytes limits the data in a leader's uncommitted entries. A proposal that would exceed the limit is
 	// refused. It must be at least MaxMessageBytes, and below 2³¹.
@@ -176,10 +176,10 @@ type Settings struct {
 	// means 1. A higher value speeds up a transfer over a link with high latency, provided that the transport delivers
 	// messages in order. ChunksInFlight times ChunkBytes must be below 2³¹.
 	ChunksInFlight uint32
-	// StallTimeout is how long a write may take before the disk counts as stalled rather than slow. Setting it enables
-	// the rules for slow disks: elections and leadership transfers wait for slow writes, a leader whose disk is slow
-	// but not stalled hands over only to a much faster voter, and a learner that trails by a steady distance can be
-	// promoted.
+	// StallTimeout is how long the node may wait for its next write to complete before the disk counts as stalled
+	// rather than slow. Setting it enables the rules for slow disks: elections and leadership transfers wait for slow
+	// writes, a leader whose disk is slow but not stalled hands over only to a much faster voter, and a learner that
+	// trails by a steady distance can be promoted.
 	//
 	// Use 20 times ElectionTimeout. The value must be at least ElectionTimeout, or 0. With 0, all writes must take much
 	// less time than ElectionTimeout.
