@@ -20,7 +20,7 @@ type Driver struct {
 	wantsSnapshot bool     // the application should take a snapshot
 	checkOwed     bool     // a received snapshot is waiting for its digest to be checked
 	hintsSilence  bool     // report a silent leader to the node as lost (see [Driver.HintAtSilence])
-	jitterDraws   uint32   // how often jitter has been drawn since a leader was last known
+	jitterDraws   uint32   // the number of consecutive draws of jitter that were made without a known leader
 	jitter        Duration // the random value for the next step
 	durable       uint64   // the number of the last durable write, from Storage.Durable
 	applied       Index    // the last index that the state machine has applied

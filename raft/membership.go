@@ -139,7 +139,7 @@ func (n *Node) configurationCommitted(out *Effects) {
 		switch {
 		case n.logFull: // The next heartbeat timeout tries again to leave the joint configuration.
 			n.makeRoom(out)
-		case out.AppendFirst == 0: // A step can append only once, so otherwise this is left to a later step.
+		case out.AppendFirst == 0: // A step can append only once, so one that has appended leaves this to a later step.
 			n.leaveJoint(out)
 		}
 		return

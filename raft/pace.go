@@ -102,10 +102,10 @@ func (n *Node) fitterVoters() MemberSet {
 	return set
 }
 
-// storingVote reports whether the rules for slow disks are enabled and the node's term or vote is not durable yet. An
-// election is then under way, so the node answers no pre-vote, and starts none when its election timer fires. Its
-// pre-vote messages would be held until the same write completes, and would start the next election just as the current
-// election ends.
+// storingVote reports whether the rules for slow disks are enabled and the node's term or vote is not durable yet. That
+// usually means that an election is under way, so the node answers no pre-vote, and starts none when its election timer
+// fires. Its pre-vote messages would be held until the same write completes, and would start the next election just as
+// the current election ends.
 func (n *Node) storingVote() bool {
 	return n.toleratesSlowness() && n.writes.persisted < n.writes.hardState
 }
