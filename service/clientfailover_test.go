@@ -40,8 +40,8 @@ type clientFault struct {
 const failoverBound = 5 * time.Second
 
 var clientFaults = map[string]clientFault{
-	"the leader crashes":    atMembers(func(c *fixtures.Cluster) { c.Kill(c.Leader()) }),
-	"the leader stops":      atMembers(func(c *fixtures.Cluster) { _ = c.Services[c.Leader()].Close(c.Ctx) }),
+	"the leader crashes":    atNearbyMembers(func(c *fixtures.Cluster) { c.Kill(c.Leader()) }),
+	"the leader stops":      atNearbyMembers(func(c *fixtures.Cluster) { _ = c.Services[c.Leader()].Close(c.Ctx) }),
 	"the leader freezes":    atMembers(func(c *fixtures.Cluster) { freeze(c, c.Leader()) }),
 	"the leader is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Leader()) }),
 	"a follower is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Follower()) }),
@@ -106,6 +106,15 @@ func hidingTheStatusOf(id raft.ID) streamPolicy {
 func atMembers(strike func(*fixtures.Cluster)) clientFault {
 	return clientFault{within: failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
 		return distantClient(c), func() { strike(c) }
+	}}
+}
+
+// atNearbyMembers is atMembers with dials that take no time, which a fault needs if it closes connections. If a connection
+// closes under a new stream, gRPC dials again while it holds the stream's mutex. Virtual time stands still while the
+// stream's sender waits for that mutex, so a dial that sleeps would never end.
+func atNearbyMembers(strike func(*fixtures.Cluster)) clientFault {
+	return clientFault{within: failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		return clientOfMembers(c), func() { strike(c) }
 	}}
 }
 
