@@ -40,17 +40,17 @@ type clientFault struct {
 const failoverBound = 5 * time.Second
 
 var clientFaults = map[string]clientFault{
-	"the leader crashes":    atNearbyMembers(func(c *fixtures.Cluster) { c.Kill(c.Leader()) }),
-	"the leader stops":      atNearbyMembers(func(c *fixtures.Cluster) { _ = c.Services[c.Leader()].Close(c.Ctx) }),
-	"the leader freezes":    atMembers(func(c *fixtures.Cluster) { freeze(c, c.Leader()) }),
-	"the leader is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Leader()) }),
-	"a follower is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Follower()) }),
-	"connections are dropped": atMembers(func(c *fixtures.Cluster) {
+	"the leader crashes":    atMembers(clientOfMembers, func(c *fixtures.Cluster) { c.Kill(c.Leader()) }),
+	"the leader stops":      atMembers(clientOfMembers, func(c *fixtures.Cluster) { _ = c.Services[c.Leader()].Close(c.Ctx) }),
+	"the leader freezes":    atMembers(distantClient, func(c *fixtures.Cluster) { freeze(c, c.Leader()) }),
+	"the leader is cut off": atMembers(distantClient, func(c *fixtures.Cluster) { c.Isolate(c.Leader()) }),
+	"a follower is cut off": atMembers(distantClient, func(c *fixtures.Cluster) { c.Isolate(c.Follower()) }),
+	"connections are dropped": atMembers(distantClient, func(c *fixtures.Cluster) {
 		for id := range c.Services {
 			c.Network.Silence(memhosts.Host(id), fleetHost)
 		}
 	}),
-	"all servers pause": atMembers(func(c *fixtures.Cluster) { go pauseAll(c, 2*time.Second) }),
+	"all servers pause": atMembers(distantClient, func(c *fixtures.Cluster) { go pauseAll(c, 2*time.Second) }),
 	"the link is narrow": {valueBytes: 600_000, within: 4 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
 		return clientOfMembers(c), func() { narrowLinks(c, 125_000) }
 	}},
@@ -103,18 +103,14 @@ func hidingTheStatusOf(id raft.ID) streamPolicy {
 	}
 }
 
-func atMembers(strike func(*fixtures.Cluster)) clientFault {
+// atMembers returns a row whose client has the members' addresses.
+//
+// A fault that closes connections needs dials that take no time, so it can't use distantClient. If a connection closes
+// under a new stream, gRPC dials again while it holds the stream's mutex. Virtual time stands still while the stream's
+// sender waits for that mutex, so a dial that sleeps would never end.
+func atMembers(connect func(*fixtures.Cluster) *countedClient, strike func(*fixtures.Cluster)) clientFault {
 	return clientFault{within: failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
-		return distantClient(c), func() { strike(c) }
-	}}
-}
-
-// atNearbyMembers is atMembers with dials that take no time, which a fault needs if it closes connections. If a connection
-// closes under a new stream, gRPC dials again while it holds the stream's mutex. Virtual time stands still while the
-// stream's sender waits for that mutex, so a dial that sleeps would never end.
-func atNearbyMembers(strike func(*fixtures.Cluster)) clientFault {
-	return clientFault{within: failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
-		return clientOfMembers(c), func() { strike(c) }
+		return connect(c), func() { strike(c) }
 	}}
 }
 
