@@ -5,6 +5,7 @@ package service_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -173,18 +174,26 @@ func (sluggishMachine) Apply(raft.Index, []byte) []byte {
 }
 
 // While the follower applies a command, it answers no health check, so the client's only link is silent again and again.
-func TestAWriterResendsLittleThroughATunnelToABusyFollower(t *testing.T) {
+// The tunnel accepts a single connection. A spare link would be answered at the same moment as the first link, and chance
+// would decide whether the client changes links and resends for that reason.
+func TestAWriterResendsNothingOverItsOnlyLinkToABusyFollower(t *testing.T) {
 	adapt := func(_ raft.ID, config *service.Config) { config.Machine = sluggishMachine{kv.New(1)} }
 	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
-		through := tunnelToFollower(c)
-		const writes = 40
+		follower := c.Follower()
+		var isTaken atomic.Bool
+		through := newCountedClient(c, []string{balancerAddress}, func(address string) string {
+			if address != balancerAddress || isTaken.Swap(true) {
+				return ""
+			}
+			return memhosts.Address(follower)
+		})
+		const writes = 20
 		for range writes {
 			expect.Success(c, expect.ErrOf(through.Apply(fixtures.WithTimeout(c, time.Minute), countedMark)))
 			time.Sleep(5 * time.Second)
 		}
-		// Some writes are still resent, because the client tries spare links meanwhile, and may change to one.
-		if got, most := through.marks.Load(), int64(writes*17/10); got > most {
-			c.Errorf("got %d copies of the writes, want at most %d", got, most)
+		if got := through.marks.Load(); got != writes {
+			c.Errorf("got %d copies of the writes, want %d", got, writes)
 		}
 	})
 }
