@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
-	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
 // An experiment is a cluster with its clients, watchers and operator, and the report on them.

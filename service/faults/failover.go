@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
 // failoverTimes are the measurements of killing leaders, in election timeouts T.

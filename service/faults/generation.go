@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/service/faults/callers"
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
 func TestMain(m *testing.M) {

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
-	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
 // A library is the part of package client that the upgrade check calls. It is implemented by today's client, and by a

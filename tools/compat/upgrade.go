@@ -11,10 +11,10 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 	"github.com/driftless-raft/driftless/internal/harness/clientprocess"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
-	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
 const (

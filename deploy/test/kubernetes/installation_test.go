@@ -20,7 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
-	"github.com/driftless-raft/driftless/service/faults/callers"
+	"github.com/driftless-raft/driftless/internal/harness/callers"
 )
 
 // waitTimeout bounds every wait, allowing for a busy machine.

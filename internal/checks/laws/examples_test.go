@@ -32,7 +32,6 @@ var withoutExample = map[string]string{
 	"embedded/proof":                 "what tests run on boards",
 	"embedded/tinygo/target":         "what programs for boards are linked with",
 	"examples/bank":                  "is an example",
-	"service/faults/callers":         "a part of the command above it",
 	"service/servicetest":            "services for tests",
 	"sim/disk":                       "a device under storage/wal, for tests",
 	"sim/flash":                      "a device under storage/nor, whose example shows it",
