@@ -11,6 +11,9 @@ import (
 	"regexp"
 	"unicode/utf8"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -36,7 +39,7 @@ func (e Export) Read(from io.Reader, each func(*api.Change) error) error {
 }
 
 func (r *exportReader) readAll(from io.Reader) error {
-	text := bufio.NewReader(r.encoding.reader(from))
+	text := bufio.NewReader(asUTF8(from))
 	start, _ := text.Peek(512) // If the read fails, the decoder reports the error later.
 	r.from, r.decoder = text, json.NewDecoder(r)
 	var err error
@@ -75,7 +78,6 @@ type exportReader struct {
 	line    int // line is the line on which the present entry begins.
 	stopped bool
 
-	encoding  textDecoder
 	namespace namespace // namespace is the namespace of the present entry.
 	entries   uint64    // entries counts all entries, including skipped ones.
 	counted   uint64    // counted is the number of keys according to etcd.
@@ -206,15 +208,15 @@ func (r *exportReader) readEtcd() error {
 func (r *exportReader) etcdEntry(text []byte) (*api.Change, error) {
 	var entry struct {
 		Key, Value []byte
-		Lease      json.Number
+		Lease      jsonv1.Number
 		// Every key gets a new revision here, so these are not used.
 		Version  any
 		Created  any `json:"create_revision"`
 		Modified any `json:"mod_revision"`
 	}
 	err := Decode(text, &entry)
-	if err != nil && json.Unmarshal(text, &entry) == nil { // A later etcd may have more fields.
-		r.unknown, err = cmp.Or(r.unknown, err), checkLossless(text)
+	if err != nil { // A later etcd may have more fields. Any other fault is found again.
+		r.unknown, err = cmp.Or(r.unknown, err), reworded(jsonv2.Unmarshal(text, &entry, lossless))
 	}
 	switch isLeased := entry.Lease != "" && entry.Lease != "0"; {
 	case err != nil || isLeased && r.SkipLeased:

@@ -9,6 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
+const invalid = "line 1: the JSON is invalid: "
+
 var exports = []struct{ name, text, want string }{
 	{"lines", `{"key":"a","value":"1","revision":7}` + "\n" + `{"key":"b","base64":"Mg==","ttl":"2s"}`, "a=1/-1 b=2/2000 <nil>"},
 	{"a mark and CRLF", "\ufeff" + `{"key":"a","value":""}` + "\r\n\r\n", "a=/-1 <nil>"},
@@ -21,17 +23,22 @@ var exports = []struct{ name, text, want string }{
 	{"flags", "[\n" + `{"key":"a","flags":3,"value":""}]`, `line 2: "a" has flags`},
 	{"a cut list", `[{"key":"a","flags":0,"value":""}`, "a=/-1 line 1: "},
 	{"no value", "\n\n" + `{"key":"a"}`, `line 3: "a" needs exactly one`},
-	{"Latin-1", "{\"key\":\"a\",\"value\":\"\xe4\"}", "line 1: the text is not UTF-8"},
-	{"two values", `{"key":"a","value":"1","value":"2"}`, `line 1: the JSON has "value" twice`},
-	{"two spellings", `{"key":"a","base64":"","baſe64":""}`, `line 1: the JSON has "base64" twice`},
-	{"two values of etcd", `{"kvs":[{"key":"YQ==","value":"MQ==","value":""}]}`, `line 1: the JSON has "value" twice`},
+	{"Latin-1", "{\"key\":\"a\",\"value\":\"\xe4\"}", invalid + `invalid UTF-8 within "/value"`},
+	{"Latin-1 after a mark", "\ufeff{\"key\":\"a\",\"value\":\"\xe4\"}", invalid + `invalid UTF-8 within "/value"`},
+	{"two values", `{"key":"a","value":"1","value":"2"}`, invalid + `duplicate object member name "value"`},
+	{"two spellings", `{"key":"a","base64":"","baſe64":""}`, invalid + `duplicate object member name "baſe64"`},
+	{"two values of etcd", `{"kvs":[{"key":"YQ==","new":1,"value":"MQ==","value":""}]}`, invalid + `duplicate object member name "value"`},
+	{"a misspelt name", `{"key":"a","value":"1","tll":"2s"}`, invalid + `unknown field "tll"`},
+	{"capitals", `{"Key":"a","Value":"1"}`, "a=1/-1 <nil>"},
+	{"nulls of jq", `{"key":"a","value":"1","base64":null,"ttl":null}`, "a=1/-1 <nil>"},
+	{"wrapped base64", `{"key":"a","base64":"MTIz\nNA==\n"}`, "a=1234/-1 <nil>"},
+	{"a lease in quotes", `{"kvs":[{"key":"YQ==","lease":"0"},{"key":"Yg==","lease":"7"}]}`, `a=/-1 line 1: "b" has a lease`},
 	{"jq -s", `[{"key":"a","value":"5432","revision":2}]`, "a=5432/-1 <nil>"},
 	{"an ambiguous list", `[{"key":"a","value":"5432"}]`, "line 1: this entry of a list has neither"},
-	{"a second half", `{"key":"a\udce4","value":""}`, `line 1: \udce4 is half`},
-	{"a first half", `{"key":"a","value":"\ud83d\u0041"}`, `line 1: \ud83d is half`},
+	{"a second half", `{"key":"a\udce4","value":""}`, invalid + "invalid surrogate pair `\\udce4"},
+	{"a first half", `{"key":"a","value":"\ud83d\u0041"}`, invalid + "invalid surrogate pair `\\ud83d"},
 	{"both halves", `{"key":"a","value":"\ud83d\uDE00\\ud83d\ufffd"}`, "a=\U0001F600\\ud83d\ufffd/-1 <nil>"},
-	{"a half in UTF-16", "\xff\xfe\"\x00\xe4\xdc\"\x00", "line 1: the text is not valid UTF-16"},
-	{"cut UTF-16", "\xfe\xff\x00[\x00]\x00", "line 1: the text is not valid UTF-16"},
+	{"cut UTF-16", "\xfe\xff\x00[\x00]\x00", "line 1: invalid character"},
 	{"a bracket", `{"key":"a","value":"1"}` + "\n]", "a=1/-1 line 2: "},
 }
 

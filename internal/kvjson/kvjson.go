@@ -4,13 +4,17 @@ package kvjson
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -40,7 +44,7 @@ const transactionBytesMax = 16 << 20
 
 // ReadTransaction reads a file with one transaction, in UTF-8 or UTF-16.
 func ReadTransaction(from io.Reader) (*api.TransactRequest, error) {
-	text, err := io.ReadAll(io.LimitReader(new(textDecoder).reader(from), transactionBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(asUTF8(from), transactionBytesMax+1))
 	if err != nil {
 		return nil, err
 	}
@@ -108,56 +112,36 @@ func FormatTTL(ms uint64) string {
 	return (time.Duration(ms) * time.Millisecond).String()
 }
 
-var byteOrderMark = []byte("\ufeff")
+// lossless makes the decoder refuse a repeated field, invalid UTF-8 and an unpaired surrogate. Otherwise it accepts what
+// encoding/json does, because scripts send names in any case, null for a field that they don't set, and base64 with
+// line breaks.
+var lossless = json.JoinOptions(
+	jsonv1.DefaultOptionsV1(),
+	jsontext.AllowDuplicateNames(false),
+	jsontext.AllowInvalidUTF8(false),
+	jsonv1.ReportErrorsWithLegacySemantics(false), // The newer errors name the field, and need no second pass.
+)
 
 // Decode reads one value, without unknown or repeated fields, and without anything that would become U+FFFD.
 func Decode(text []byte, into any) error {
-	text = bytes.TrimPrefix(text, byteOrderMark)
-	if !utf8.Valid(text) {
-		return errors.New("the text is not UTF-8")
-	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(into); err != nil {
-		return fmt.Errorf("the JSON is invalid: %s", strings.TrimPrefix(err.Error(), "json: "))
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("more text follows the JSON")
-	}
-	return checkLossless(text)
+	return reworded(json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), into, lossless, json.RejectUnknownMembers(true)))
 }
 
-// checkLossless returns an error if package json drops or changes a part of a valid text.
-func checkLossless(text []byte) error {
-	if err := checkEscapes(text); err != nil {
-		return err
-	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	return checkNames(decoder)
-}
-
-// checkNames returns an error if an object in the next value, which is valid, has a name twice.
-func checkNames(decoder *json.Decoder) error {
-	opening, _ := decoder.Token()
-	if _, nests := opening.(json.Delim); !nests {
+// reworded returns an error of the JSON library without the name of its package, or nil.
+func reworded(err error) error {
+	if err == nil {
 		return nil
 	}
-	names := map[string]bool{}
-	for decoder.More() {
-		if opening == json.Delim('{') {
-			token, _ := decoder.Token()
-			// Package json matches names regardless of case, and even treats ſ as s.
-			name := strings.ToLower(strings.ToUpper(fmt.Sprint(token)))
-			if names[name] {
-				return fmt.Errorf("the JSON has %q twice", name)
-			}
-			names[name] = true
-		}
-		if err := checkNames(decoder); err != nil {
-			return err
-		}
+	_, cause, _ := strings.Cut(err.Error(), ": ")
+	// The library reports a misspelt name as a string that does not fit a Go type, which hides the cause.
+	if wrong, is := errors.AsType[*json.SemanticError](err); is && errors.Is(err, json.ErrUnknownName) {
+		cause = fmt.Sprintf("unknown field %q", wrong.JSONPointer.LastToken())
 	}
-	_, err := decoder.Token()
-	return err
+	return fmt.Errorf("the JSON is invalid: %s", cause)
+}
+
+// asUTF8 removes a byte order mark, and converts UTF-16 to UTF-8. It passes other bytes on unchanged, so that [Decode]
+// still sees invalid UTF-8, which a UTF-8 decoder would replace with U+FFFD.
+func asUTF8(from io.Reader) io.Reader {
+	return transform.NewReader(from, unicode.BOMOverride(transform.Nop))
 }

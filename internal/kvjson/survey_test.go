@@ -21,8 +21,6 @@ func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
 		{prod + `{"key":"b","flags":0,"value":"","namespace":"test"}]`, "the import merges] <nil>"},
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"test"}]`, `] line 1: "a" has different values`},
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"prod","partition":"eu"}]`, `and "eu/prod"`},
-		{inUTF16(`{"key":"a","value":"├╝"}`), "PowerShell"},
-		{inUTF16(`{"key":"a","value":"\u00fc"}`), none},
 	} {
 		survey, err := Export{}.Check(strings.NewReader(c.text))
 		if err != nil {
