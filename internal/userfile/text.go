@@ -5,8 +5,6 @@
 package userfile
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -15,13 +13,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-const (
-	// textBytesMax is the size of the largest accepted file. It is fifty times the size of a bundle of all public CAs.
-	textBytesMax = 16 << 20
-	// headBytes is how much of a file is inspected to decide whether it is binary. A shorter file is left to its
-	// parser, which can give a better error.
-	headBytes = 64 << 10
-)
+// textBytesMax is the size of the largest accepted file. It is fifty times the size of a bundle of all public CAs.
+const textBytesMax = 16 << 20
 
 // ReadText returns the text of a file in UTF-8, without a byte order mark. The file may be in UTF-16 if it has that mark.
 func ReadText(path string) ([]byte, error) { return decode(readSmall(path)) }
@@ -39,7 +32,7 @@ func decode(raw []byte, err error) ([]byte, error) {
 	return text, err
 }
 
-// readSmall returns the bytes of a file, unless it is too large, or large and binary.
+// readSmall returns the bytes of a file, unless it is too large.
 func readSmall(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -50,12 +43,7 @@ func readSmall(path string) ([]byte, error) {
 }
 
 func readSmallFrom(file io.Reader, path string) ([]byte, error) {
-	buffered := bufio.NewReaderSize(file, headBytes)
-	// Text has no three zero bytes in a row, even in UTF-16.
-	if head, err := buffered.Peek(headBytes); err == nil && bytes.Contains(head, []byte{0, 0, 0}) {
-		return nil, fmt.Errorf("%s is not a text file", path)
-	}
-	text, err := io.ReadAll(io.LimitReader(buffered, textBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(file, textBytesMax+1))
 	if len(text) > textBytesMax {
 		return nil, fmt.Errorf("%s has more than %d MiB: it must be the wrong file", path, textBytesMax>>20)
 	}

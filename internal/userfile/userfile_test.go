@@ -3,11 +3,13 @@ package userfile
 import (
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -42,19 +44,24 @@ func save(t *testing.T, name, text string) string {
 	return path
 }
 
+func inUTF16(order unicode.Endianness, text string) string {
+	return must(unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(text, "\n", "\r\n")))
+}
+
 func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 	one, key := newPair()
-	utf16 := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
 	for name, c := range map[string]struct {
 		text             string
 		read, unreadable int
 	}{
 		"a byte order mark":     {text: mark + one + one, read: 2},
-		"a mark before each":    {text: mark + one + mark + one, read: 2},
-		"no line break between": {text: strings.TrimSpace(one) + one, read: 2},
-		"UTF-16 with CRLF":      {text: must(utf16.String(strings.ReplaceAll(one+one, "\n", "\r\n"))), read: 2},
-		"mixed encodings":       {text: must(utf16.String(one)) + one + must(utf16.String(one)), read: 3},
+		"little-endian UTF-16":  {text: inUTF16(unicode.LittleEndian, one+one), read: 2},
+		"big-endian UTF-16":     {text: inUTF16(unicode.BigEndian, one+one), read: 2},
 		"a key among them":      {text: one + key + one, read: 2},
+		"a mark before each":    {text: mark + one + mark + one, read: 1, unreadable: 1},
+		"no line break between": {text: one + strings.TrimSpace(one) + one, read: 1, unreadable: 2},
+		"UTF-16 after UTF-8":    {text: one + inUTF16(unicode.LittleEndian, one), read: 1, unreadable: 1},
+		"UTF-8 after UTF-16":    {text: inUTF16(unicode.LittleEndian, one) + one, read: 1, unreadable: 1},
 		"one cut short":         {text: one + one[:100], read: 1, unreadable: 1},
 		"one in OpenSSL's form": {text: one + strings.ReplaceAll(one, " CERTIFICATE", " TRUSTED CERTIFICATE"), read: 1, unreadable: 1},
 		"one indented":          {text: "  " + one + one, read: 1, unreadable: 1},
@@ -67,46 +74,52 @@ func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 	}
 }
 
-func TestTheErrorOfAKeyPairNamesTheFileAtFault(t *testing.T) {
+func TestAKeyPairIsReadWithItsWholeChainAsEditorsSaveIt(t *testing.T) {
 	certificate, key := newPair()
-	_, otherKey := newPair()
-	trusted := strings.ReplaceAll(certificate, "CERTIFICATE", "TRUSTED CERTIFICATE")
-	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true}
-	signed := must(x509.CreateCertificate(rand.Reader, template, template, public, private))
-	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}))
+	issuer, _ := newPair()
+	text := certificate + issuer + key
+	want := must(tls.X509KeyPair([]byte(text), []byte(text)))
+	for _, saved := range []string{text, mark + text, inUTF16(unicode.LittleEndian, text), inUTF16(unicode.BigEndian, text)} {
+		path := save(t, "own.pem", saved)
+		if got, err := ReadKeyPair(path, path); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%.8q: got %v and %v, want %v", saved, got, err, want)
+		}
+	}
+}
+
+func TestTheErrorOfAKeyPairNamesTheFileAndShowsNothingOfTheKey(t *testing.T) {
+	certificate, key := newPair()
+	issuer, otherKey := newPair()
 	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("ciphertext")}))
+	secret := strings.Split(key, "\n")[1][24:40] // What precedes it is the same in all Ed25519 keys.
 	for name, c := range map[string]struct{ certificate, key, want string }{
-		"byte order marks": {certificate: mark + certificate, key: mark + key, want: "<nil>"},
-		"an encrypted key": {certificate: certificate, key: encrypted, want: "own.key is encrypted"},
-		"a key cut short":  {certificate: certificate, key: key[:50], want: "own.key contains no PEM private key that can"},
-		"a binary key":     {certificate: certificate, key: "0\x82\x01", want: "own.key contains no PEM private key: if"},
-		"another key":      {certificate: certificate, key: otherKey, want: "own.key can't be used for the certificate"},
-		"the CA first":     {certificate: ca + certificate, key: key, want: "own.pem begins with a CA"},
-		"OpenSSL's format": {certificate: trusted, key: key, want: "TRUSTED CERTIFICATE: convert it"},
-		"swapped files":    {certificate: key, key: certificate, want: "own.pem contains no PEM certificate"},
+		"an encrypted key":  {certificate, encrypted, "its unencrypted key"},
+		"a key on one line": {certificate, strings.ReplaceAll(key, "\n", " ") + "\n" + certificate, "own.key"},
+		"a key cut short":   {certificate, key[:80], "failed to find any PEM data in key input"},
+		"another key":       {issuer, key, "does not match"},
+		"swapped files":     {key, certificate, "switched"},
+		"a part of a chain": {issuer + mark + certificate, otherKey, "only 1 of the 2 certificates"},
 	} {
 		_, err := ReadKeyPair(save(t, "own.pem", c.certificate), save(t, "own.key", c.key))
-		if !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		if got := fmt.Sprint(err); !strings.Contains(got, c.want) || !strings.Contains(got, "own.pem") || strings.Contains(got, secret) {
+			t.Errorf("%s: got %q, want own.pem and %q, without %q", name, got, c.want, secret)
 		}
 	}
 }
 
 func TestALargeWrongFileIsRefused(t *testing.T) {
-	for filling, want := range map[string]string{"\x00": "wrong is not a text file", "x": "wrong has more than 16 MiB"} {
-		_, err := ReadText(save(t, "wrong", strings.Repeat(filling, textBytesMax+1)))
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+	_, err := ReadText(save(t, "wrong", strings.Repeat("x", textBytesMax+1)))
+	if want := "wrong has more than 16 MiB"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
 
 func FuzzNoCertificateIsCountedTwice(f *testing.F) {
 	one, key := newPair()
-	f.Add([]byte(mark + strings.TrimSpace(one) + one + key))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		if got := parseAuthorities(tidyPEM(text)); got.Unreadable < 0 {
+	f.Add(mark + one + strings.TrimSpace(one) + one + key)
+	f.Add(inUTF16(unicode.BigEndian, one) + one)
+	f.Fuzz(func(t *testing.T, text string) {
+		if got, _ := ReadAuthorities(save(t, "ca.pem", text)); got.Unreadable < 0 {
 			t.Errorf("got %d unreadable certificates, want 0 or more", got.Unreadable)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -71,8 +72,7 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	}
 	if count := c.Reloader.UnreadableAuthorities(); count > 0 {
 		found = append(found, certificateProblem{severity: impaired, message: fmt.Sprintf(
-			"%s has %s that can't be read: copy the file again, or convert a TRUSTED CERTIFICATE in it with 'openssl x509'",
-			c.AuthorityFile, wording.Plural(uint64(count), "certificate"))})
+			"%s has %s that can't be read: %s", c.AuthorityFile, wording.Plural(uint64(count), "certificate"), userfile.UnreadableRemedy)})
 	}
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }

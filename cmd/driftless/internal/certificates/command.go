@@ -215,7 +215,7 @@ func (c *Command) issue(authority *certificate.Authority, order *certificateRequ
 		return issuedCertificate{}, err
 	}
 	// The file may also list an earlier CA.
-	trusted, err := userfile.ReadPEM(filepath.Join(c.Dir, order.authority+".pem"))
+	trusted, err := userfile.ReadText(filepath.Join(c.Dir, order.authority+".pem"))
 	if err == nil {
 		err = atomicfile.Replace(filepath.Join(filepath.Dir(order.file), order.authority+".pem"), trusted)
 	}
