@@ -22,6 +22,7 @@ COPY --from=build --chown=65532:65532 /image/data /data
 USER 65532:65532
 WORKDIR /data
 VOLUME /data
+ENV TMPDIR=/data
 EXPOSE 7300 7400
 ENTRYPOINT ["/driftless"]
 CMD ["--help"]

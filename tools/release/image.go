@@ -36,6 +36,7 @@ type imageConfiguration struct {
 	Run     struct {
 		User       string              `json:"User"`
 		Ports      map[string]struct{} `json:"ExposedPorts"`
+		Variables  []string            `json:"Env"`
 		Entrypoint []string            `json:"Entrypoint"`
 		Command    []string            `json:"Cmd"`
 		Directory  string              `json:"WorkingDir"`
@@ -104,6 +105,8 @@ func (r *release) configuration(p platform, layer []byte) *imageConfiguration {
 	c := &imageConfiguration{imagePlatform: imagePlatform{p.processor, p.system}, Created: r.date}
 	c.Run.User = fmt.Sprintf("%d:%[1]d", imageUID)
 	c.Run.Ports = map[string]struct{}{"7300/tcp": {}, "7400/tcp": {}}
+	// Piped input needs a temporary file, and the volume is the only place that the container can write to.
+	c.Run.Variables = []string{"TMPDIR=/data"}
 	c.Run.Entrypoint = []string{"/driftless"}
 	c.Run.Command = []string{"--help"}
 	c.Run.Directory = "/data"

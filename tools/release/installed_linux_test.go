@@ -33,6 +33,7 @@ func worksAsAnImage(t *testing.T, dist string) {
 		t.Fatalf("%v: %s", err, said)
 	}
 	own := &machine{T: t, program: c.Run.Entrypoint[0], home: c.Run.Directory, confine: func(command *exec.Cmd) {
+		command.Env = append(command.Env, c.Run.Variables...)
 		command.SysProcAttr = &syscall.SysProcAttr{Chroot: root, Credential: &syscall.Credential{Uid: imageUID, Gid: imageUID}}
 	}}
 	if said := own.run(strings.Join(c.Run.Command, " ")); !strings.Contains(said, "serve") {
@@ -44,7 +45,11 @@ func worksAsAnImage(t *testing.T, dist string) {
 	address := own.start("serve --directory /data/1 --address 127.0.0.1:0 --peer-address 127.0.0.1:0", `clients=(\S+)`)
 	own.run("context add here " + address)
 	own.run("cluster bootstrap 1=" + address + " --timeout 1m")
-	own.run("kv put hello world --timeout 1m")
+	piped := own.command("kv import --timeout 1m")
+	piped.Stdin = strings.NewReader(`{"key":"hello","value":"world"}`)
+	if said, err := piped.CombinedOutput(); err != nil {
+		t.Fatalf("kv import from a pipe: %v\n%s", err, said)
+	}
 	if got := own.run("kv get hello --timeout 1m"); strings.TrimSpace(got) != "world" {
 		t.Errorf("kv get hello: %q", got)
 	}
