@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -38,21 +37,14 @@ func FollowLinks(path string) string {
 	return cmp.Or(resolved, path)
 }
 
-// WriteFile writes a file under a temporary name first, so that no partial file is left.
+// WriteFile creates or replaces a file atomically. Only its owner can read the file.
 func WriteFile(name string, write func(io.Writer) error) error {
-	file, err := os.Create(name + ".part")
+	draft, err := atomicfile.NewDraft(environment.SystemFiles{}, name)
 	if err != nil {
 		return err
 	}
-	err = write(file)
-	if failure := file.Close(); err == nil {
-		err = failure
+	if err := write(draft); err != nil {
+		return fmt.Errorf("%s can't be written: %w", name, errors.Join(err, draft.Discard()))
 	}
-	if err == nil {
-		err = os.Rename(file.Name(), name)
-	}
-	if err != nil {
-		return fmt.Errorf("%s can't be written: %w", name, errors.Join(err, os.Remove(file.Name())))
-	}
-	return nil
+	return draft.Replace(name)
 }
