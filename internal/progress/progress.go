@@ -6,6 +6,7 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+	"golang.org/x/term"
 )
 
 // A Bar is a progress bar. It shows nothing unless the output is a terminal.
@@ -16,8 +17,7 @@ type Bar struct {
 
 // New shows a bar that counts up to total units.
 func New(terminal *os.File, total uint64, unit string) *Bar {
-	info, err := terminal.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 || total <= 1 {
+	if !term.IsTerminal(int(terminal.Fd())) || total <= 1 {
 		return &Bar{}
 	}
 	b := &Bar{container: mpb.New(mpb.WithOutput(terminal), mpb.WithWidth(64))}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"unicode/utf16"
 
+	"golang.org/x/term"
+
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
@@ -63,14 +65,7 @@ func Flush(out *bufio.Writer) error {
 }
 
 // IsTerminal reports whether a file is a terminal.
-func IsTerminal(file *os.File) bool {
-	info, err := file.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, null)
-}
+func IsTerminal(file *os.File) bool { return term.IsTerminal(int(file.Fd())) }
 
 // IsInteractive reports whether a person seems to run the command: none of its streams is redirected.
 func (s Streams) IsInteractive() bool {

@@ -72,15 +72,6 @@ func TestTheExampleHoldsEverySettingAndChangesNothing(t *testing.T) {
 	}
 }
 
-func TestTheNearestWordIsFound(t *testing.T) {
-	for pair, want := range map[string]int{"a a": 0, "kitten sitting": 3, "ab ba": 2, "a abc": 2, "abc a": 2} {
-		from, to, _ := strings.Cut(pair, " ")
-		if got := editDistance(from, to); got != want {
-			t.Errorf("%s: %d, want %d", pair, got, want)
-		}
-	}
-}
-
 func TestALineOfDashesBesideOneDocumentChangesNothing(t *testing.T) {
 	for _, text := range []string{"---\ndirectory: d\n", "directory: d\n---\n", "directory: d\n...\n# the end\n"} {
 		if s := parseServe(t, "--config", clitest.WriteSettings(t, text)); filepath.Base(s.Directory) != "d" {
