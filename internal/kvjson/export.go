@@ -79,7 +79,7 @@ type exportReader struct {
 	stopped bool
 
 	namespace namespace // namespace is the namespace of the present entry.
-	entries   uint64    // entries counts all entries, including skipped ones.
+	leased    uint64    // leased counts the keys that were skipped because they have a lease.
 	counted   uint64    // counted is the number of keys according to etcd.
 	unknown   error     // unknown describes the first unknown field in etcd's entries.
 }
@@ -118,7 +118,7 @@ func (r *exportReader) readEntries(parse entryParser) error {
 		if err := r.decoder.Decode(&text); err != nil {
 			return err
 		}
-		r.entries, r.namespace = r.entries+1, namespace{}
+		r.namespace = namespace{}
 		change, err := parse(text)
 		switch key := change.GetKey(); {
 		case err != nil:
@@ -219,8 +219,11 @@ func (r *exportReader) etcdEntry(text []byte) (*api.Change, error) {
 		r.unknown, err = cmp.Or(r.unknown, err), reworded(jsonv2.Unmarshal(text, &entry, lossless))
 	}
 	switch isLeased := entry.Lease != "" && entry.Lease != "0"; {
-	case err != nil || isLeased && r.SkipLeased:
+	case err != nil:
 		return nil, err
+	case isLeased && r.SkipLeased:
+		r.leased++
+		return nil, nil
 	case isLeased:
 		return nil, fmt.Errorf("%q has a lease, and would never expire here: leave such keys out with --skip-leased", entry.Key)
 	}

@@ -13,6 +13,8 @@ func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
 		{"[]", "has no keys"},
 		{`{"key":"b","value":""}{"key":"a","value":""}{"key":"b","value":""}`, none},
 		{`{"key":"a","value":"1"}{"key":"a","value":"2"}`, "only one of its values] <nil>"},
+		{`{"key":"a","value":"","revision":1}{"revision":1,"progress":true}`, none},
+		{`{"kvs":[{"key":"YQ==","value":"MQ=="},{"key":"Yg==","lease":7}],"count":2}`, "[keys with a lease are left out: 1 of 2] <nil>"},
 		{`{"header":{},"count":2}`, "only 0 of the 2 keys"},
 		{`{"kvs":[{"key":"YQ=="}]}`, "has no values"},
 		{`{"kvs":[{"key":"YQ==","version":1},{"key":"Yg==","value":"MQ=="}],"count":2}`, none},
@@ -22,7 +24,7 @@ func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"test"}]`, `] line 1: "a" has different values`},
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"prod","partition":"eu"}]`, `and "eu/prod"`},
 	} {
-		survey, err := Export{}.Check(strings.NewReader(c.text))
+		survey, err := Export{SkipLeased: true}.Check(strings.NewReader(c.text))
 		if err != nil {
 			t.Fatalf("%q: %v", c.text, err)
 		}
