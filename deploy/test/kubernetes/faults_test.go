@@ -20,8 +20,8 @@ var times = flag.Int("times", 1, "how often a pod is deleted, and a node lost")
 // A release is a version of Driftless, together with the path of that version's chart.
 type release struct{ chart, version string }
 
-// releaseNamed returns a release that deploy/test/kubernetes/run has built: "0.6.0", "0.7.0", "newest" for the latest
-// published release, "this" for the current commit, or "next" for a future release with a higher feature level.
+// releaseNamed returns a release that deploy/test/kubernetes/run has built: "previous" for the latest published
+// release, "this" for the current commit, or "next" for a future release with a higher feature level.
 func releaseNamed(t *testing.T, name string) release {
 	if os.Getenv("RELEASES") == "" {
 		t.Skip("needs a Kubernetes and images: deploy/test/kubernetes/run")
@@ -43,7 +43,7 @@ func read(t *testing.T, path string) string {
 const settings = "--set=tls.source=secret,tls.clientSecret=clients,tls.peerSecret=peers,storage.size=1Gi,antiAffinity=preferred"
 
 func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
-	first := releaseNamed(t, "0.6.0")
+	previous := releaseNamed(t, "previous")
 	this := releaseNamed(t, "this")
 	next := releaseNamed(t, "next")
 	i := &installation{T: t, namespace: "default"}
@@ -53,7 +53,7 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	}
 	i.secrets("default", "first")
 	begun := time.Now()
-	i.mustRun("helm", "install", "driftless", first.chart, "--wait", "--timeout=10m", "--set=image.tag="+first.version, settings)
+	i.mustRun("helm", "install", "driftless", previous.chart, "--wait", "--timeout=10m", "--set=image.tag="+previous.version, settings)
 	t.Logf("installed, and all pods ready, after %.1f s", time.Since(begun).Seconds())
 	i.mustRun("helm", "test", "driftless")
 	i.connect()
@@ -101,14 +101,14 @@ func (i *installation) metrics(server uint32) string {
 func (i *installation) featureLevel() uint32 { return i.status(i.awaitHealthy(3)).GetRelease() }
 
 func (i *installation) upgrades(this, next release) {
-	i.survives("upgrade from the first release while a voter is missing", 1, func(uint32) {
+	i.survives("upgrade from the previous release while a voter is missing", 1, func(uint32) {
 		bringBack := i.takeAway(1)
 		i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { i.upgrade(this) })
 		bringBack()
 		i.awaitRollout()
 	})
 
-	i.survives("rollback to the first release", 1, func(uint32) {
+	i.survives("rollback to the previous release", 1, func(uint32) {
 		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
 		i.checkUpToDate()
 	})
@@ -121,11 +121,12 @@ func (i *installation) upgrades(this, next release) {
 		}
 	})
 
+	before := i.featureLevel()
 	i.survives("upgrade of one server and rollback", 1, func(uint32) {
 		i.spares([]uint32{1, 2}, "up to date", func() { i.upgrade(next, "--wait", "--set=rollout.keep=2") })
 		i.until("one server runs the next release", func() bool { return i.status(3).GetVersion() == next.version })
-		if level := i.featureLevel(); level != 1 {
-			i.Errorf("the feature level is %d, want 1", level)
+		if level := i.featureLevel(); level != before {
+			i.Errorf("the feature level is %d, want %d", level, before)
 		}
 		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
 		i.checkUpToDate()
@@ -133,11 +134,11 @@ func (i *installation) upgrades(this, next release) {
 
 	i.survives("upgrade to other rules", 1, func(uint32) {
 		i.upgrade(next, "--wait")
-		if level := i.featureLevel(); level != 1 {
-			i.Errorf("the feature level is %d, although the upgrade has not been finalized", level)
+		if level := i.featureLevel(); level != before {
+			i.Errorf("the feature level is %d, want %d until the upgrade is finalized", level, before)
 		}
 		i.runInPod(1, "cluster", "finalize-upgrade")
-		i.until("the feature level has risen", func() bool { return i.featureLevel() > 1 })
+		i.until("the feature level has risen", func() bool { return i.featureLevel() > before })
 	})
 
 	i.survives("rollback too late and upgrade again", 1, func(uint32) {

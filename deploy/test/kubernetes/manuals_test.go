@@ -6,19 +6,18 @@ import (
 	"testing"
 )
 
-// withEachHelm installs a release and runs a test, once with Helm 3 and once with Helm 4. The two versions wait for
-// different things, and Helm 4 uses server-side apply, which tracks who owns each field.
-func withEachHelm(t *testing.T, name string, test func(i *installation, old, this string)) {
-	old, this := releaseNamed(t, name), releaseNamed(t, "this")
+// withEachHelm installs the previous release with the given chart values, and runs a test in a namespace that is named
+// after name. It does so once with Helm 3 and once with Helm 4. The two versions wait for different things, and Helm 4
+// uses server-side apply, which tracks who owns each field.
+func withEachHelm(t *testing.T, name, values string, test func(i *installation, old, this string)) {
+	old, this := releaseNamed(t, "previous"), releaseNamed(t, "this")
 	t.Parallel()
 	for _, helm := range []string{"helm3", "helm"} {
 		t.Run(helm, func(t *testing.T) {
 			t.Parallel()
-			i := inNamespace(t, helm+"-from-"+strings.ReplaceAll(name, ".", "-"))
+			i := inNamespace(t, helm+"-"+name)
 			i.helmProgram, i.release = helm, this
-			i.helm("install", "driftless", old.chart, "--wait", "--set=storage.size=1Gi,image.tag="+old.version)
-			// With the chart of 0.7.0, Helm 3 returns before the servers are ready.
-			i.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/driftless", "--timeout=5m")
+			i.helm("install", "driftless", old.chart, "--wait", "--set=storage.size=1Gi,image.tag="+old.version, "--set="+values)
 			i.runInPod(1, "kv", "put", "kept", "always", "--timeout=1m")
 			test(i, old.version, this.version)
 			if got := i.runInPod(1, "kv", "get", "kept", "--timeout=1m"); got != "always" {
@@ -37,8 +36,8 @@ func (i *installation) then(claim string, step func()) {
 	}
 }
 
-// upgradeImage upgrades to the current chart with the given image tag. It uses the command from the manuals of 0.6.0
-// and 0.7.0, including Helm's default timeout.
+// upgradeImage upgrades to the current chart with the given image tag. It uses the command from the manual, including
+// Helm's default timeout.
 func (i *installation) upgradeImage(tag string, more ...string) {
 	i.Helper()
 	i.helm(append([]string{"upgrade", "driftless", i.release.chart, "--reset-then-reuse-values", "--set=image.tag=" + tag}, more...)...)
@@ -74,12 +73,12 @@ func (i *installation) deleteServer(pod string) {
 	i.kubectl("wait", "--for=condition=Ready", "pod/"+pod, "--timeout=5m")
 }
 
-func TestTheUpgradesInTheManualOf060Work(t *testing.T) {
-	const servers = "statefulset/driftless"
+func TestTheRolloutControllerTakesOverFromKubernetesAndKeepsPartitions(t *testing.T) {
+	const servers, withController = "statefulset/driftless", "--set=rollout.enabled=true"
 	next := releaseNamed(t, "next").version
-	withEachHelm(t, "0.6.0", func(i *installation, old, this string) {
+	withEachHelm(t, "built-in", "rollout.enabled=false", func(i *installation, old, this string) {
 		i.then("rollout status tells when the upgrade is done", func() {
-			i.upgradeImage(this)
+			i.upgradeImage(this, withController)
 			i.expectAfterStatus(servers, this, this, this)
 		})
 		i.then("a rollback returns to the old chart", func() {
@@ -88,12 +87,11 @@ func TestTheUpgradesInTheManualOf060Work(t *testing.T) {
 		})
 		i.then("the new chart runs the old image", func() {
 			i.upgradeImage(old, "--wait")
-			i.upgradeImage(old, "--wait") // This time, the old chart's labels no longer reveal the image's age.
 			i.expectAfterStatus(servers, old, old, old)
 		})
 		i.then("a partition from before the upgrade keeps two servers", func() {
 			i.setPartition(2)
-			i.upgradeImage(this)
+			i.upgradeImage(this, withController)
 			i.expectAfterStatus(servers, old, old, this)
 		})
 		i.then("a deleted pod below the partition returns as it was", func() {
@@ -130,11 +128,11 @@ func TestTheUpgradesInTheManualOf060Work(t *testing.T) {
 	})
 }
 
-func TestTheUpgradesInTheManualOf070Work(t *testing.T) {
+func TestThePreviousReleaseIsUpgradedAndRolledBackWithOnDelete(t *testing.T) {
 	const rollout = "deployment/driftless-rollout"
-	withEachHelm(t, "0.7.0", func(i *installation, old, this string) {
+	withEachHelm(t, "on-delete", "rollout.strategy=OnDelete", func(i *installation, old, this string) {
 		i.then("rollout status tells when the upgrade is done", func() {
-			i.upgradeImage(this, "--set=rollout.waitSeconds=0")
+			i.upgradeImage(this, "--set=rollout.strategy=,rollout.waitSeconds=0")
 			i.expectAfterStatus(rollout, this, this, this)
 		})
 		i.then("a rollback returns to the old chart", func() {
@@ -171,9 +169,9 @@ func TestTheUpgradesInTheManualOf070Work(t *testing.T) {
 	})
 }
 
-func TestTheNewestReleaseIsUpgradedAndRolledBack(t *testing.T) {
+func TestThePreviousReleaseIsUpgradedAndRolledBackWithRollingUpdate(t *testing.T) {
 	const rollout = "deployment/driftless-rollout"
-	withEachHelm(t, "newest", func(i *installation, old, this string) {
+	withEachHelm(t, "rolling-update", "rollout.strategy=RollingUpdate", func(i *installation, old, this string) {
 		i.then("one server tries the new release", func() {
 			i.upgradeImage(this, "--set=rollout.keep=2")
 			i.expectAfterStatus(rollout, old, old, this)

@@ -98,17 +98,17 @@ func (i *installation) rollouts() {
 
 // This test imitates Argo CD, which renders the chart without access to the Kubernetes API and applies the result.
 func TestAppliedManifestsTakeNoSecondServerAway(t *testing.T) {
-	for _, name := range []string{"0.6.0", "newest"} {
-		t.Run("from "+name, func(t *testing.T) { applyManifestsOver(t, name) })
-	}
+	t.Run("with the rollout controller", func(t *testing.T) { applyManifestsOver(t, true) })
+	t.Run("turning the rollout controller on", func(t *testing.T) { applyManifestsOver(t, false) })
 }
 
-func applyManifestsOver(t *testing.T, name string) {
-	old, this := releaseNamed(t, name), releaseNamed(t, "this")
-	i := inNamespace(t, "applied-"+strings.ReplaceAll(name, ".", "-"))
+func applyManifestsOver(t *testing.T, hadController bool) {
+	old, this := releaseNamed(t, "previous"), releaseNamed(t, "this")
+	i := inNamespace(t, fmt.Sprint("applied-", hadController))
 	apply := func(chart, version string, bootstrap bool) {
 		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks",
-			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap))
+			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap),
+			fmt.Sprint("--set=rollout.enabled=", hadController || chart == this.chart))
 		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace="+i.namespace, "--filename=-")
 	}
 	apply(old.chart, old.version, true)

@@ -11,15 +11,18 @@ const withoutHookJobs = "--set=scaleDownHook=false,rollout.enabled=false"
 func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 	startAPIServer(t)
 	for _, helm := range []string{"helm3", "helm"} {
-		t.Run(helm+"/rendered", func(t *testing.T) {
-			r := newRelease(t, helm, helm+"-rendered", inNamespace)
-			for range 2 { // The second apply would fail if the job had changed.
-				manifests := r.runHelm("template", "driftless", today, "--dry-run=server", "--kube-version=1.34.3",
-					"--skip-tests", "--take-ownership", withoutHookJobs) // Helm 4 otherwise rejects objects that kubectl has created.
-				r.kubectl(manifests, "apply", "--filename=-")
-				r.expectMarked(false)
-			}
-		})
+		for name, first := range map[string]string{"rendered": today, "rendered-over-previous": previous} {
+			t.Run(helm+"/"+name, func(t *testing.T) {
+				r := newRelease(t, helm, helm+"-"+name, inNamespace)
+				for _, chart := range []string{first, today} { // The second apply would fail if the job had changed.
+					manifests := r.runHelm("template", "driftless", chartPath(t, chart), "--set=image.tag=same",
+						"--dry-run=server", "--kube-version=1.34.3", "--skip-tests", withoutHookJobs,
+						"--take-ownership") // Helm 4 otherwise rejects objects that kubectl has created.
+					r.kubectl(manifests, "apply", "--filename=-")
+					r.expectMarked(false)
+				}
+			})
+		}
 		t.Run(helm+"/installed", func(t *testing.T) {
 			r := newRelease(t, helm, helm+"-installed", inNamespace)
 			for range 2 { // The second installation must ignore the leftover rollback markers.

@@ -2,15 +2,14 @@ package rights
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
 
-// The charts of earlier releases are named by their commits, and the current chart by its path.
+// The current chart is named by its path. chartPath extracts the chart of the previous release from git.
 const (
-	chart060 = "3cf6074"
-	chart070 = "6977eb34"
-	chart080 = "1c82cd0b"
+	previous = "previous"
 	today    = "../../helm/driftless"
 )
 
@@ -41,28 +40,28 @@ var histories = []struct {
 		onDelete,
 	},
 	{
-		"an administrator upgrades from 0.6.0", inNamespace,
-		[]step{{team, chart060, ""}, {team, today, newImage}},
+		"an administrator upgrades", inNamespace,
+		[]step{{team, previous, ""}, {team, today, newImage}},
 		onDelete,
 	},
 	{
-		"even an unseen administrator upgrades from 0.7.0", inCluster,
-		[]step{{team, chart070, ""}, {team, today, newImage}},
+		"an administrator turns the rollout controller on", inNamespace,
+		[]step{{team, previous, "rollout.enabled=false"}, {team, today, newImage}},
 		onDelete,
 	},
 	{
-		"an administrator upgrades from 0.8.0", inNamespace,
-		[]step{{team, chart080, "rollout.strategy=OnDelete"}, {team, today, newImage}},
+		"even an unseen administrator keeps OnDelete", inCluster,
+		[]step{{team, previous, "rollout.strategy=OnDelete"}, {team, today, newImage}},
 		onDelete,
 	},
 	{
-		"an administrator upgrades what root installed with 0.8.0", inNamespace,
-		[]step{{root, chart080, ""}, {team, today, newImage}, {team, today, "image.tag=newer"}},
+		"an administrator upgrades what root installed with RollingUpdate", inNamespace,
+		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, newImage}, {team, today, "image.tag=newer"}},
 		rolling,
 	},
 	{
 		"an administrator scales what root installed by choosing OnDelete", inNamespace,
-		[]step{{root, chart080, ""}, {team, today, "replicas=5,rollout.strategy=OnDelete"}},
+		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, "replicas=5,rollout.strategy=OnDelete"}},
 		onDelete,
 	},
 	{
@@ -158,8 +157,13 @@ func chartPath(t *testing.T, chart string) string {
 	if chart == today {
 		return chart
 	}
-	// Extract all of deploy, because older charts have symbolic links to files outside the chart.
+	released, err := os.ReadFile("../../../tools/compat/released.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(string(released))
+	commit := words[len(words)-1]
 	directory := t.TempDir()
-	run(t, run(t, "", "git", "-C", "../../..", "archive", chart, "deploy"), "tar", "-x", "-C", directory)
+	run(t, run(t, "", "git", "-C", "../../..", "archive", commit, "deploy/helm"), "tar", "-x", "-C", directory)
 	return directory + "/deploy/helm/driftless"
 }
