@@ -63,14 +63,9 @@ resource "aws_eks_pod_identity_association" "this" {
 }
 
 # Give an IAM role to driftless-backup, the service account of the CronJob that the chart value backup.schedule creates.
-#
-# depends_on is needed for upgrades from Driftless 0.6.0, whose version of this example used the association "backups"
-# above for driftless-backup. A service account can have only one association, so Terraform must move "backups" to the
-# servers' account before it creates this association.
 resource "aws_eks_pod_identity_association" "carrier" {
   cluster_name    = aws_eks_cluster.driftless.name
   namespace       = var.namespace
   service_account = "driftless-backup"
   role_arn        = aws_iam_role.of["carrier"].arn
-  depends_on      = [aws_eks_pod_identity_association.this]
 }

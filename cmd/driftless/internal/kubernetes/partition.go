@@ -22,8 +22,8 @@ const (
 	heldPartition       = 1000
 	partitionAnnotation = "driftless/partition"
 	// keepAnnotation holds the number of servers, counted from the first, whose pods are not replaced. It is part of
-	// the StatefulSet so that it changes together with the pods' template. The chart explains why the strategy OnDelete
-	// has an annotation of its own.
+	// the StatefulSet so that it changes together with the pods' template. The strategy OnDelete has an annotation of
+	// its own, because the previous release's chart writes that name and its controller reads it.
 	keepAnnotation         = "driftless/keep-first"
 	onDeleteKeepAnnotation = "driftless/keep"
 	// rolloutAnnotation names the one rollout that may replace pods. Its pod has the same value in rolloutVariable.

@@ -79,7 +79,7 @@ spec:
     metadata:
       labels:
         {{- /* A job's pod template is immutable, and Argo CD applies this job again with each version of the chart.
-        The chart label is therefore fixed at 0.1.0, the chart's first version. */}}
+        The chart label therefore keeps the value that stored jobs have. */}}
         {{- include "driftless.labels" . | replace (include "driftless.chart" .) "driftless-0.1.0" | nindent 8 }}
         app.kubernetes.io/component: operator
     spec:
