@@ -57,8 +57,8 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	u.mustRun("context add other " + addressOf(1))
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
-	u.expect("kv put a 1 --context=", cli.ExitOK, "--context is empty")
-	u.expect("kv get a --context=", cli.ExitOK, "1")
+	u.expect("kv put a 2 --context=", cli.ExitUsage, "--context is empty")
+	u.expect("kv get a", cli.ExitOK, "1")
 	u.expect("cluster recover "+u.disk(2)+" --backup=", cli.ExitUsage, "--backup is empty")
 	u.expect("kv watch --after 1 --context=missing --cluster=", cli.ExitUsage, "--cluster is empty")
 	u.expect("cluster restore -", cli.ExitUsage, "not a backup")
@@ -111,22 +111,15 @@ func TestABadNumberIsExplainedWithoutGoTypes(t *testing.T) {
 		"kv cas a x b":                    `"x" must be a whole number, 0 or greater`,
 		"kv cas a -1 b":                   `"-1" must be a whole number, 0 or greater`,
 		"kv cas a 99999999999999999999 b": "99999999999999999999 is too large",
+		"up --nodes 0 --dir main.go/none": "--nodes is 0",
 		"up --nodes three":                `"three" must be a whole number`,
 	} {
 		checkUsageError(t, line, want)
 	}
 }
 
-func TestUpWarnsThatItIgnoresZeroNodes(t *testing.T) {
-	const want = "--nodes 0 is ignored"
-	// The directory can't be created, so no cluster starts.
-	if _, _, said := command(t, "up --nodes 0 --dir main.go/cluster"); !strings.Contains(said, want) {
-		t.Errorf("got %q, want %q", said, want)
-	}
-}
-
 func TestALockedCommandThatLacksItsSeparatorFailsWithAdvice(t *testing.T) {
-	for _, line := range []string{"df -h", "df --help", "df -hT", "psql -h db", "--ttl 5s df / -h", "grep -- x"} {
+	for _, line := range []string{"df -h", "df --help", "df -hT", "psql -h db", "--ttl 5s df / -h", "grep -- x", "deploy --context staging"} {
 		checkUsageError(t, "lock name "+line, "-- before the command")
 	}
 }

@@ -60,10 +60,8 @@ func TestScriptsCoordinateAndUndoWrites(t *testing.T) {
 		"configuration": {
 			"{ driftless put db/host old\n" + recipe("Atomic") + "} >&2; driftless list", "db/host\tdb2\ndb/port\t5433",
 		},
-		"exit code": {`driftless lock a -- sh -c 'echo $DRIFTLESS_LOCK_TOKEN; exit 7' || echo $?`, "1\n7"},
-		"late flag": {
-			`driftless lock a echo ran --timeout 30s 2>&1 | cut -d, -f1`, "driftless: --timeout applies to the lock\nran",
-		},
+		"exit code":  {`driftless lock a -- sh -c 'echo $DRIFTLESS_LOCK_TOKEN; exit 7' || echo $?`, "1\n7"},
+		"late flag":  {`driftless lock a echo ran --timeout 30s || echo $?`, "2"},
 		"early flag": {`driftless lock a --ttl 30s echo ran 2>&1; driftless lock a -- echo --ttl 2>&1`, "ran\n--ttl"},
 		"renewed revision": {
 			`driftless put a 1 --ttl 1h >&2; driftless renew a --json; driftless renew a --revision 7 --json || true`,

@@ -148,10 +148,9 @@ func runCommand(parser *kong.Kong, arguments []string, s cli.Streams) (code int)
 
 // runParsed runs a command whose syntax is valid.
 func runParsed(parsed *kong.Context, s cli.Streams) error {
-	if err := refuseEmptyFlags(parsed, s); err != nil {
+	if err := refuseSlips(parsed); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	warnOfSurprises(parsed, s)
 	// These commands print nothing until they finish, so show that they are still running.
 	if command := cli.CommandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") {
 		defer s.PrintDelayNotices(func() string { return "still working" })()
