@@ -17,20 +17,12 @@ func NamesOf(certificate *x509.Certificate) []string {
 	return append([]string{certificate.Subject.CommonName}, certificate.DNSNames...)
 }
 
-// IsOperator reports whether a certificate has exactly the name, or the IP address, of an operator.
+// IsOperator reports whether a certificate has exactly the name, or the IP address, of an operator. A wildcard does not
+// count, because any application in its domain may hold one.
 func IsOperator(certificate *x509.Certificate, operators []string) bool {
 	names := NamesOf(certificate)
 	return certificate != nil && slices.ContainsFunc(operators, func(name string) bool {
 		return name != "" && slices.Contains(names, name) ||
 			len(certificate.IPAddresses) > 0 && slices.ContainsFunc(certificate.IPAddresses, net.ParseIP(name).Equal)
-	})
-}
-
-// CoversOperator reports whether a certificate is valid for a host with an operator's name, even if it matches only
-// through a wildcard or in different letter case. Earlier releases promised that such a match makes an operator. With
-// access rules it does not, since an application could otherwise escape the rules.
-func CoversOperator(certificate *x509.Certificate, operators []string) bool {
-	return certificate != nil && slices.ContainsFunc(operators, func(name string) bool {
-		return name != "" && certificate.VerifyHostname(name) == nil
 	})
 }

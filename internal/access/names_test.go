@@ -14,7 +14,7 @@ func TestACertificateWithoutACommonNameHasOnlyItsDNSNames(t *testing.T) {
 	}
 }
 
-func TestOnlyAnExactNameIsAnOperatorsUnderRules(t *testing.T) {
+func TestOnlyAnExactNameIsAnOperators(t *testing.T) {
 	operators := []string{"admin", "backup.corp.example", "10.0.0.1"}
 	for held, want := range map[*x509.Certificate]bool{
 		{DNSNames: []string{"shop", "admin"}}:  true,
@@ -22,8 +22,8 @@ func TestOnlyAnExactNameIsAnOperatorsUnderRules(t *testing.T) {
 		{DNSNames: []string{"ADMIN"}}:          false,
 		{DNSNames: []string{"*.corp.example"}}: false,
 	} {
-		if got, covers := IsOperator(held, operators), CoversOperator(held, operators); got != want || !covers {
-			t.Errorf("%v%v: got %t, and %t without rules; want %t and true", held.DNSNames, held.IPAddresses, got, covers, want)
+		if got := IsOperator(held, operators); got != want {
+			t.Errorf("%v%v: got %t, want %t", held.DNSNames, held.IPAddresses, got, want)
 		}
 	}
 }

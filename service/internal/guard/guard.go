@@ -154,7 +154,7 @@ func (g *Guard) Admit(
 	switch {
 	case len(g.operators) == 0, allowed == AnyClient, allowed != operatorsOnly && g.file == nil:
 		return ctx, nil
-	case access.IsOperator(caller, g.operators), g.file == nil && access.CoversOperator(caller, g.operators):
+	case access.IsOperator(caller, g.operators):
 		return ctx, nil
 	case allowed == operatorsOnly:
 		return ctx, g.refuseNonOperator(caller, call)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/samples"
 )
@@ -58,13 +59,11 @@ func TestOnlyACertificateWithAListedNameReachesTheServiceForOperators(t *testing
 	}
 }
 
-func TestAWildcardMakesAnOperatorOnlyWithoutRules(t *testing.T) {
+func TestAWildcardMakesNoOperator(t *testing.T) {
 	wildcard := &x509.Certificate{DNSNames: []string{"*.example"}}
-	for file, want := range map[*access.File]bool{nil: true, new(access.File): false} {
+	for _, file := range []*access.File{nil, new(access.File)} {
 		guarded := New(&Config{Operators: []string{"admin.example"}, Logger: slog.New(slog.DiscardHandler)})
 		guarded.file = file
-		if _, err := guarded.Admit(t.Context(), wildcard, "Remove", operatorsOnly); (err == nil) != want {
-			t.Errorf("with rules: %t: got %v, want admission: %t", file != nil, err, want)
-		}
+		expect.Outcome(t, expect.ErrOf(guarded.Admit(t.Context(), wildcard, "Remove", operatorsOnly)), protocol.NotOperator, "")
 	}
 }
