@@ -1,12 +1,12 @@
-// Package simnames translates between the two names that some of the simulator's options have. Release 0.6.0 gave these
-// options obscure names, which must remain in package sim, in recordings and in JSON. The simulator's own code, and all
-// text for people, use clear names instead.
+// Package simnames translates between the two names that some of the simulator's options have. Version 1 of tapes and
+// trace files stores these options under obscure names. The simulator's own code, and all text for people, use clear
+// names instead.
 package simnames
 
 import "strings"
 
 // renamed lists the options whose two names differ. sim/internal/options/options.go explains the options.
-var renamed = [...]struct{ clear, released string }{
+var renamed = [...]struct{ clear, stored string }{
 	{"CheckHistories", "Histories"},
 	{"ScanStores", "Scans"},
 	{"CollectStates", "States"},
@@ -38,27 +38,27 @@ var renamed = [...]struct{ clear, released string }{
 	{"AbortedTransfers", "Abortions"},
 }
 
-// Released returns the released name of the option with the given clear name.
-func Released(name string) string {
+// Stored returns the stored name of the option with the given clear name.
+func Stored(name string) string {
 	for _, option := range &renamed {
 		if option.clear == name {
-			return option.released
+			return option.stored
 		}
 	}
 	return name
 }
 
-// Clear returns the clear name of the option with the given released name.
+// Clear returns the clear name of the option with the given stored name.
 func Clear(name string) string {
 	for _, option := range &renamed {
-		if option.released == name {
+		if option.stored == name {
 			return option.clear
 		}
 	}
 	return name
 }
 
-// Clarify replaces the released names in a list of options, such as "Nodes=3 Swizzles=9", with their clear names.
+// Clarify replaces the stored names in a list of options, such as "Nodes=3 Swizzles=9", with their clear names.
 func Clarify(options string) string {
 	words := strings.Split(options, " ")
 	for i, word := range words {

@@ -16,8 +16,8 @@ func TestClarifyReplacesOnlyTheObscureNames(t *testing.T) {
 
 func TestEachNameTranslatesInBothDirections(t *testing.T) {
 	for _, option := range &renamed {
-		if Clear(option.released) != option.clear || Released(option.clear) != option.released {
-			t.Errorf("%s or %s is listed twice", option.clear, option.released)
+		if Clear(option.stored) != option.clear || Stored(option.clear) != option.stored {
+			t.Errorf("%s or %s is listed twice", option.clear, option.stored)
 		}
 	}
 }

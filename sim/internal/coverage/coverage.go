@@ -2,8 +2,7 @@
 // that it checks never occurs.
 package coverage
 
-// These constants index [Counts]. Their number, order and names are part of package sim's released API, so add a
-// [RareEvent] instead of a new counter.
+// These constants index [Counts].
 const (
 	Elections = iota
 	Restarts
@@ -127,8 +126,7 @@ type Milestones struct {
 	ConfigurationChanges uint64
 }
 
-// Names are the counters' names in the public API, from which the keys in JSON reports are derived. `driftless sim`
-// prints clearer names for some counters in its tables.
+// Names are the counters' names in reports. The keys in JSON are derived from them.
 var Names = [Kinds]string{
 	Elections:              "elections",
 	Restarts:               "restarts after a crash",
@@ -137,21 +135,21 @@ var Names = [Kinds]string{
 	Wipes:                  "wiped disks",
 	RestartsOnVote:         "restarts before a vote",
 	Partitions:             "partitions",
-	OneWayLeaderCuts:       "deafnesses",
+	OneWayLeaderCuts:       "one-way leader cuts",
 	FlappingLinks:          "flapping links",
-	LinkStalls:             "clogs",
-	StaggeredStalls:        "swizzles",
-	MessageFilters:         "filters",
+	LinkStalls:             "link stalls",
+	StaggeredStalls:        "staggered stalls",
+	MessageFilters:         "message filters",
 	LostMessages:           "lost messages",
 	HeldMessages:           "messages held up",
 	Duplicates:             "duplicated messages",
 	Corruptions:            "corrupted messages",
 	GarbledMessages:        "garbled messages",
-	LinkOverflows:          "messages driven out",
+	LinkOverflows:          "link overflows",
 	Pauses:                 "pauses",
-	StoppedClocks:          "clocks that stood",
+	StoppedClocks:          "clocks that stopped",
 	SlowNodes:              "slow nodes",
-	ClocksStopInPause:      "unfit clocks",
+	ClocksStopInPause:      "clocks that can stop",
 	ClockDrifts:            "clocks that drifted",
 	ClockJumps:             "clocks that jumped",
 	DiskFailures:           "disk failures",
@@ -166,29 +164,29 @@ var Names = [Kinds]string{
 	FlashPowerFailures:     "power failures within a program or erase",
 	MisdirectedWrites:      "misdirected writes",
 	LostWrites:             "lost writes",
-	TransientCorruptions:   "stale reads",
-	CorruptHeaders:         "rotten headers",
-	CorruptIdentityFiles:   "rotten markers",
-	CorruptUnusedSpace:     "rotten unused space",
+	TransientCorruptions:   "faulty disk reads",
+	CorruptHeaders:         "corrupt headers",
+	CorruptIdentityFiles:   "corrupt identity files",
+	CorruptUnusedSpace:     "corrupt unused space",
 	LostHeaders:            "headers lost in both copies",
-	CorruptSnapshots:       "rotten snapshots",
-	IdlePeriods:            "lulls",
+	CorruptSnapshots:       "corrupt snapshots",
+	IdlePeriods:            "idle periods",
 	PowerFailures:          "power failures",
-	CorruptEntries:         "rotten bodies",
-	Repairs:                "repaired bodies",
-	EndMarkers:             "seals",
+	CorruptEntries:         "corrupt entries",
+	Repairs:                "repaired entries",
+	EndMarkers:             "log end markers",
 	OperationsWithoutSpace: "operations without space",
 	SnapshotsGivenUp:       "snapshots without space",
 	TornBatches:            "torn batches",
-	RepairedHeaders:        "mended headers",
+	RepairedHeaders:        "repaired headers",
 	RefusedStores:          "refused stores",
-	InstallsKeepingLog:     "adopted snapshots",
+	InstallsKeepingLog:     "installs keeping a log",
 	Proposals:              "proposals",
 	RefusedProposals:       "refused proposals",
 	FullLogs:               "full logs",
 	Acknowledgements:       "acknowledgements",
 	Superseded:             "superseded",
-	UnknownFates:           "unknown fates",
+	UnknownFates:           "unknown outcomes",
 	Retries:                "retries",
 	GivenUp:                "commands given up",
 	LostResponses:          "lost responses",
@@ -202,7 +200,7 @@ var Names = [Kinds]string{
 	BrokenLeases:           "broken leases",
 	LostReads:              "lost reads",
 	ReadsAtNewLeader:       "reads of a new leader",
-	ReadsAtDeposedLeader:   "reads of a deposed one",
+	ReadsAtDeposedLeader:   "reads of an old leader",
 	Truncations:            "truncations",
 	Compactions:            "compactions",
 	Installs:               "snapshots installed",
@@ -213,11 +211,11 @@ var Names = [Kinds]string{
 	Transfers:              "transfers",
 	AbortedTransfers:       "aborted transfers",
 	Isolations:             "isolated followers",
-	OneWayFollowerCuts:     "deaf followers",
-	SurvivingQuorums:       "frozen cores",
+	OneWayFollowerCuts:     "one-way follower cuts",
+	SurvivingQuorums:       "quorum-only recoveries",
 	PermanentlyBroken:      "servers broken for good",
-	NoSurvivingQuorum:      "cores that could not be",
+	NoSurvivingQuorum:      "no quorum to heal",
 	ExemptFullLogs:         "exhausted reserves",
-	ExemptNoneElectable:    "stalemates",
-	ExemptQuorumReplaced:   "outvoted cores",
+	ExemptNoneElectable:    "no electable server",
+	ExemptQuorumReplaced:   "healed quorum replaced",
 }

@@ -57,7 +57,7 @@ var (
 	OldDiskUnknown       = NewRare("old disk of which no member knew")
 	IncarnationRepeated  = NewRare("empty disk that repeats an incarnation")
 	LeaseNotTrusted      = NewRare("read by lease refused, a voter has a shorter election timeout")
-	LastCopyInSnapshot   = NewRare("body lost that another has in a snapshot only")
+	LastCopyInSnapshot   = NewRare("entry damaged that another server has in a snapshot only")
 	TrueHint             = NewRare("hint about a leader that is down")
 	FalseHint            = NewRare("hint about a leader that is up")
 	EarlierLeaseHonored  = NewRare("restart with a shorter election timeout")
@@ -71,13 +71,13 @@ var Counted = [...]struct {
 	{"truncation after a conflict", Truncations},
 	{"snapshot installed", Installs},
 	{"snapshot adopted, log kept", InstallsKeepingLog},
-	{"body repaired by a fetch", Repairs},
+	{"damaged entry repaired by a fetch", Repairs},
 	{"restart before a vote", RestartsOnVote},
 	{"session evicted", EndedSessions},
 	{"duplicate suppressed", RepeatedCommands},
 	{"overtaken command", StaleSequences},
 	{"proposal superseded", Superseded},
-	{"fate no longer known", UnknownFates},
+	{"outcome of a proposal no longer known", UnknownFates},
 	{"log full to its reserve", FullLogs},
 	{"read lost", LostReads},
 	{"read of a deposed leader", ReadsAtDeposedLeader},
@@ -86,14 +86,14 @@ var Counted = [...]struct {
 	{"message driven out of a full link", LinkOverflows},
 	{"disk failure stops a node", DiskFailures},
 	{"torn tail cut", TornBatches},
-	{"header mended from its copy", RepairedHeaders},
+	{"header repaired from its copy", RepairedHeaders},
 	{"store refused at a restart", RefusedStores},
 	{"sync failed", FailedSyncs},
 	{"disk full in the middle of a write", OperationsWithoutSpace},
 	{"snapshot given up for want of space", SnapshotsGivenUp},
-	{"write gone astray", MisdirectedWrites},
+	{"misdirected write", MisdirectedWrites},
 	{"sector read wrong once", TransientCorruptions},
-	{"core goes on without those outside", SurvivingQuorums},
+	{"quorum continues while the other servers stay broken", SurvivingQuorums},
 }
 
 // A RareCount counts the occurrences of a rare event in a sweep.

@@ -4,6 +4,7 @@ package options
 import (
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -46,8 +47,7 @@ func (k StoreKind) String() string {
 // Options configure a run. Times are in nanoseconds, and chances are in parts per million. A weight is the relative
 // frequency of one alternative in a random choice. A chance or a weight of zero disables its feature.
 //
-// Some options have another name in package sim, in recordings and in JSON: package internal/simnames lists those
-// names. After adding an option, run go generate.
+// Some options have another name in recordings: package internal/simnames lists those names.
 type Options struct {
 	Nodes  uint8     // the number of initial members
 	Spares uint8     // the number of servers that may be added later
@@ -199,11 +199,11 @@ type Options struct {
 	ShorterTimeouts uint32
 }
 
-// String lists the kind of store and the options that are not zero, under the names that package sim exports.
+// String lists the kind of store and the options that are not zero.
 func (o Options) String() string {
 	var words []string
 	for _, option := range o.Listed() {
-		words = append(words, option.Name+"="+option.Value)
+		words = append(words, simnames.Clear(option.Name)+"="+option.Value)
 	}
 	return strings.Join(words, " ")
 }

@@ -101,7 +101,7 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 	}
 	summary.Incidents, summary.page = e.incidents, e.page
 	if e.page == nil && (c.Save != "" || !c.Since.IsZero() || !c.Until.IsZero()) {
-		return s.Fail(cli.ExitUsage, errors.New("--since, --until and --save need the recordings of servers of 0.8.0 or later"))
+		return s.Fail(cli.ExitUsage, errors.New("--since, --until and --save need recordings that include the files summary-*"))
 	}
 	if c.Save == "-" {
 		summary.writeIncidents(s.Err)

@@ -80,7 +80,7 @@ func (e *explanation) explainDirectories(given *Recordings) error {
 		}
 	}
 	e.recorders = all
-	if e.isShownWhole() { // The full recording also includes servers of older releases.
+	if e.isShownWhole() { // The full recording also includes servers that have no summaries.
 		whole := e.report.Record("", trace.Heading{Core: raft.Fingerprint, Tool: cli.Version(), Title: "What was recorded"})
 		if _, err := given.excerpt().Merge(given.journals, whole.Add); err != nil {
 			e.noteUnreplayed(err)

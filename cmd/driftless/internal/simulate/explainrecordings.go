@@ -95,7 +95,7 @@ func (e *explanation) explainJournals(files []string) error {
 	})
 	inputs, err := trace.Merge(files, recording.Add)
 	e.replayed = inputs
-	e.report.Missing = append(e.report.Missing, "incidents, which need the files summary-* of release 0.8.0 or later")
+	e.report.Missing = append(e.report.Missing, "incidents, which need the files summary-*")
 	replayed := trace.Check{Rule: "replay", Count: inputs, Why: "The core, given again what it was given then, must do the same."}
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
 		e.report.Rule, e.report.What = replayed.Rule, err.Error()
