@@ -60,7 +60,6 @@ func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 		"the own cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:7 b:9 a:9", "wait wait 9"},
 		"the first cluster answers in between": {"a b", 7, "a:9 ok:7 b:9", "wait wait"},
 		"another cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:9 b:9", "wait 9"},
-		"a server of 0.6.0 answers in between": {"a b", 0, "a:NO_CLUSTER ok:0 b:NO_CLUSTER", "wait fail"},
 		"one was not asked for long":           {"a b", 7, "a:9 4s a:9", "wait wait"},
 		"one is down for long":                 {"a down", 7, "a:9 3s a:9 1ns a:9", "wait wait fail"},
 		"the time counts from the last answer": {"a down", 7, "a:9 ok:7 4s a:9", "wait wait"},

@@ -115,7 +115,7 @@ func TestAHolderWhoseWatchFailsLearnsOfALossByReadingItsKey(t *testing.T) {
 	}
 }
 
-// Like a server before 0.9.0, a fakeServer has no queues.
+// Like some proxies, a fakeServer has no queues.
 func TestAWaiterWithoutAQueueHasItsTurnOnceTheKeyIsMissing(t *testing.T) {
 	for key, want := range map[string]time.Duration{"free": 0, "key": time.Second} {
 		runInVirtualTime(t, key, func(t *testing.T, f *fakeCluster) {

@@ -92,13 +92,18 @@ func (s *servers) memberAt(address string) (*server, error) {
 	return member, err
 }
 
-// learnMembers asks the server for the members of its cluster unless a status has listed them, and does not wait.
+// learnMembers asks the server for the members of its cluster unless a status has listed them, and does not wait. Each
+// watch calls it at each heartbeat, so all watches share one request for each heartbeat.
 func (s *server) learnMembers(cluster uint64) {
 	s.servers.mutex.Lock()
-	isListed := s.servers.members.byCluster[cluster] != nil
+	isDue := cluster != 0 && s.servers.members.byCluster[cluster] == nil &&
+		time.Since(s.membersAskedAt) >= protocol.WatchHeartbeat*3/4
+	if isDue {
+		s.membersAskedAt = time.Now()
+	}
 	s.servers.mutex.Unlock()
-	if cluster != 0 && !isListed {
-		s.servers.start(func() { s.direct().pollStatus(s.servers.context) }) // The next heartbeat asks again.
+	if isDue {
+		s.servers.start(func() { _, _ = s.direct().probe(s.servers.context) }) // The next heartbeat asks again.
 	}
 }
 

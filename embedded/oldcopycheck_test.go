@@ -29,8 +29,8 @@ type program int
 
 const (
 	present   program = iota
-	earlier           // 0.6.0, which knows of no history
-	returned          // the present one after 0.6.0 has used the flash, and dropped the history
+	earlier           // firmware that knows of no history
+	returned          // the present one on flash of 0.6.0, which has no history
 	corrupted         // the present one, whose history can't be read
 )
 

@@ -78,7 +78,8 @@ func TestReplacingADatabaseIsAWarningUnlessANewMemberKeepsACopyOfLessData(t *tes
 	}
 }
 
-// A leader of 0.11.0 can't send its state until its choice is committed, so the followers must store that choice.
+// A log of 0.11.0 has a choice without an offer. A leader can't send its state until that choice is committed, so the
+// followers must store it.
 func TestAFollowerWithOtherBytesStoresOnlyAChoiceThatIsNotOfferedAndAppliesNeither(t *testing.T) {
 	for isOffered, wantLast := range map[bool]raft.Index{true: 0, false: 1} {
 		withSteppedServer(t, Config{}, func(s *steppedServer) {

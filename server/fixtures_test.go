@@ -51,7 +51,7 @@ func membersOf(roles string) *raft.Configuration {
 func peerHandshake(member raft.Member) *peers.Handshake {
 	return &peers.Handshake{
 		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: protocol.NewestFeatureLevel,
-		Addresses: peers.Addresses{Peer: fmt.Sprint("peer-", member.ID), Client: fmt.Sprint("client-", member.ID)},
+		Addresses: peers.Addresses{Peer: fmt.Sprint("peer-", member.ID), Client: fmt.Sprint("client-", member.ID)}, Info: peers.Info{MachineVersion: 1},
 	}
 }
 

@@ -18,8 +18,7 @@ func (c *Config) distrustsClock() bool {
 }
 
 // clockErrorPPM returns the bound on clock errors for the core, which is the configured drift plus the rate at which a
-// time service may slew a clock. Only the leader's bound determines a lease, so the margin also covers voters that run
-// earlier releases.
+// time service may slew a clock.
 func (c *Config) clockErrorPPM() uint32 {
 	return min(c.MaxClockErrorPPM+platform.MaxSlewPPM, clockErrorPPMMax)
 }

@@ -59,7 +59,7 @@ func TestASecondBootstrapIsRefused(t *testing.T) {
 		if err := leader.server.Compact(ctx); err != nil {
 			return err
 		}
-		for status := (Status{}); status.First < 2; time.Sleep(unit) { // until others need the snapshot
+		for status := (Status{}); status.First <= 2; time.Sleep(unit) { // until a snapshot cuts more than the first entry
 			var err error
 			if status, err = leader.server.Status(ctx); err != nil {
 				return err

@@ -217,7 +217,7 @@ func (c *Config) checkLimits() error {
 }
 
 // setCommandBytes sets the server's limit on commands, and overrides any value that the application has put there.
-// Releases before 0.9.0 ignore that value, so they could not follow a leader that honoured it.
+// The limit follows from the service's own limits, to which a command adds its header.
 func (c *Config) setCommandBytes() {
 	if c.Server.CommandBytes != 0 {
 		c.notices = append(c.notices, "a service ignores Config.Server.CommandBytes: set Config.CommandBytes")

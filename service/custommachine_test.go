@@ -219,16 +219,11 @@ func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 	}
 }
 
-// An importingMachine starts with the data of an earlier cluster.
-type importingMachine struct{ *typed.Machine }
-
-func (importingMachine) StartsFromImport() bool { return true }
-
-func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
+func TestTheStatusShowsTheSnapshotOfTheInitialState(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) {
-		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}
+		config.Machine = typed.New(&Tally{Count: 100})
 	}
 	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 		for _, s := range c.Services {

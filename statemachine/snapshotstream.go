@@ -68,8 +68,7 @@ func loadAll(load func(io.Reader) Damage, from io.Reader) Damage {
 }
 
 // UnknownLength is the length to pass to [Format.Write] if the length of the body is not known in advance. The body
-// then extends to the checksum at the end of the stream. Only [Format.Read] can read such a frame, and only since
-// release 0.8.0.
+// then extends to the checksum at the end of the stream. Only [Format.Read] can read such a frame.
 const UnknownLength = 1<<64 - 1
 
 // Write writes a framed snapshot to a stream, and returns the number of bytes written. It calls write once, which must

@@ -23,8 +23,8 @@ import (
 //	{"Op":"add","Priority":0}   Needs returns 1, but version 1 rejects the command.
 //
 // If the second command reached the log during an upgrade, the servers would diverge. So a command needs at least the
-// version of every field that its JSON names. A field's since tag gives that version. Applications that were written
-// for release 0.8.0 have no such tags. For them, each blank field is set to sample values in turn, and Needs is asked
+// version of every field that its JSON names. A field's since tag gives that version. Where an application has
+// forgotten the tag, each blank field is set to sample values in turn, and Needs is asked
 // about the resulting commands.
 //
 // Removing the blank fields instead would change the command's bytes. If a client then retried the command at an older

@@ -7,8 +7,7 @@ import (
 )
 
 // These are additional message kinds, with which boards detect that a member's log storage was replaced by an older
-// copy. They are not for the Raft core, so [Frame.Decode] reports them as [OldCopyCheckFrame]. Releases up to 0.6.0
-// ignore them as [Malformed].
+// copy. They are not for the Raft core, so [Frame.Decode] reports them as [OldCopyCheckFrame].
 //
 // Both kinds carry a generation, which is the version number of a member's log storage. It consists of a boot ID, which
 // is drawn at random at each start, and a count that increases over time. The message's Round holds the boot ID, and

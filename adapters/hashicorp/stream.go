@@ -13,10 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The methods in this file make the adapter a statemachine.Streaming. They use no name that was added in Driftless
-// 0.8.0, so that they also compile with the release before it, whose servers don't call them.
-
-const unknownLength = 1<<64 - 1
+// The methods in this file make the adapter a statemachine.Streaming.
 
 var (
 	errPersisting  = errors.New("the FSM is writing another snapshot or backup: try again later")
@@ -76,7 +73,7 @@ func (m *machine) releaseInBackground(taken hraft.FSMSnapshot) {
 // framed returns a function that writes a whole snapshot, given the function that writes the FSM's part.
 func (m *machine) framed(body func(io.Writer) error) func(io.Writer) error {
 	return func(to io.Writer) error {
-		_, err := format.Write(to, unknownLength, func(to io.Writer) error {
+		_, err := format.Write(to, statemachine.UnknownLength, func(to io.Writer) error {
 			if err := binary.Write(to, binary.LittleEndian, m.config.IndexOffset); err != nil {
 				return err
 			}

@@ -157,7 +157,7 @@ func TestADamagedAuthorityInABundleIsWarnedOf(t *testing.T) {
 	}
 }
 
-// With 0.6.0 a single server needs neither clientAuth nor a valid certificate for peers.
+// A single server needs neither clientAuth nor a valid certificate for peers.
 func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -63,8 +63,8 @@ func Path(name string) (string, error) {
 	return filepath.Join(state, "contexts", name+".json"), err
 }
 
-// ClusterNumberPath returns the file that holds a context's cluster ID and then its members, one per line. They are not
-// in the context's own file, because 0.6.0 refuses unknown fields.
+// ClusterNumberPath returns the file that holds a context's cluster ID and then its members, one per line. Version 1 of
+// the context's own file has no fields for them.
 func ClusterNumberPath(context string) string {
 	return strings.TrimSuffix(context, ".json") + ".cluster"
 }

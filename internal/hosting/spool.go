@@ -9,8 +9,8 @@ import (
 // A Spool stores what a function writes, and then passes those bytes and their number to another function.
 type Spool func(write func(io.Writer) error, read func(from io.Reader, bytes uint64) error) error
 
-// FreezeSpooled returns the state of a streaming machine in a frame that begins with its length, as releases before
-// 0.8.0 need it. Unlike with [FreezeMeasured], the state does not pass through memory.
+// FreezeSpooled returns the state of a streaming machine in a frame that begins with its length, as versions 1 and 2
+// of a snapshot need it. Unlike with [FreezeMeasured], the state does not pass through memory.
 func (d *Descriptor) FreezeSpooled(spool Spool, format *statemachine.Format, head []byte) Frozen {
 	program, spooled := d.Program.Freeze(), new(spooledState)
 	var whole statemachine.State = spooled

@@ -12,9 +12,7 @@ type Device interface {
 	WriteAt(p []byte, off int64) (int, error)
 	// Size returns the size of the device in bytes.
 	Size() int64
-	// WriteBlockSize returns the size of a block in bytes, which must be a power of two up to 32. Do not change the
-	// size while a board may still be downgraded to release 0.6.0, which can drop records that were written with
-	// another block size.
+	// WriteBlockSize returns the size of a block in bytes, which must be a power of two up to 32.
 	WriteBlockSize() int64
 	// EraseBlockSize returns the size of a sector in bytes, which must be a multiple of 32.
 	EraseBlockSize() int64

@@ -16,9 +16,6 @@ func (l *Log) WriteUserData(data []byte) {
 
 // ReadUserData copies as much of the user data as fits to into, and reports whether there is any intact user data. If
 // it returns false, into may hold corrupt bytes.
-//
-// User data can also be lost if firmware without support for it, such as release 0.6.0, has used the flash in between.
-// That firmware drops user data that no log write follows, so ReadUserData may return an earlier value instead.
 func (l *Log) ReadUserData(into []byte) bool {
 	var h header
 	return l.userDataAt != 0 && l.readHeader(uint32(l.userDataAt), true, &h) && l.readBody(uint32(l.userDataAt), &h, 0, into)

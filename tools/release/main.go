@@ -12,22 +12,21 @@
 //
 // # How to make a release
 //
-//  1. Write the version number, such as 0.8.0, into internal/version/VERSION, and add its section to CHANGELOG.md.
+//  1. Write the version number, such as 1.2.3, into internal/version/VERSION, and add its section to CHANGELOG.md.
 //     Update the other files that name the version with "go test ./tools/release -run Version -update" and
-//     "deploy/check/run --update". Move the files of internal/checks/surface/next to released/0.8.0, and commit.
+//     "deploy/check/run --update". Commit.
 //  2. If a format has changed, run internal/checks/released/make for that commit. The script writes the sample files
-//     that the tests keep. Name the commit in docs/internals/formats.md. If new log lines, errors or alerts link to
-//     the manual, add those links to internal/checks/laws/testdata/releasedlinks.txt.
+//     that the tests keep. Name the commit in docs/internals/formats.md.
 //  3. Run .ci/run --all, and fix what fails.
 //  4. In adapters/go.mod, require the last commit by its pseudo-version, which needs no tag. Write it as
 //     v0.0.0-TIME-HASH: the commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
-//  5. Tag the commit as v0.8.0, and again as adapters/v0.8.0 for that module, and push the tags. The workflow
+//  5. Tag the commit as v1.2.3, and again as adapters/v1.2.3 for that module, and push the tags. The workflow
 //     .github/workflows/release.yml then runs this command, and attaches the files to the release.
-//  6. Write the next number with -dev into VERSION, update the other files as in step 1, add the release to
-//     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then, every build of main
-//     reports the released version.
-//  7. Run "go run ./tools/compat --release newest". If a new kind of command in the manual fails for lack of setup,
-//     add that setup to tools/compat/manualplans.go.
+//  6. Write the next number with -dev into VERSION, and update the other files as in step 1. Until then, every build of
+//     main reports the released version.
+//  7. Make the release the previous release in tools/compat/released.txt, protocol.PreviousRelease,
+//     docs/compatibility.md and docs/operate/upgrade.md. Raise both protocol versions in server/internal/peers, and list
+//     them in docs/internals/formats.md. Then delete the code that served only the release before it.
 package main
 
 import (

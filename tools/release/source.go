@@ -18,7 +18,7 @@ import (
 // A release identifies the commit being built.
 type release struct {
 	source  string // the directory of a clean clone of the commit
-	number  string // the contents of internal/version/VERSION, such as 0.7.0 or 0.7.0-dev
+	number  string // the contents of internal/version/VERSION, such as 1.2.3 or 1.2.3-dev
 	version string // the full version that the binary reports, such as v0.7.0
 	commit  string
 	date    time.Time // the time of the commit

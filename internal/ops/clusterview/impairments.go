@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// impairmentTexts describe the impairments that servers of any release report. Each has a sentence about one server,
+// impairmentTexts describe the impairments that servers report. Each has a sentence about one server,
 // and a sentence about several servers. ID, PEER and TIME are placeholders for the details.
 var impairmentTexts = map[string]struct{ one, many string }{
 	protocol.HungDisk: {

@@ -89,6 +89,9 @@ func stepsToBringBack(reason string, missing []uint32) []string {
 
 func (c *Status) noElection(quorum Quorum) Finding {
 	f := Finding{Kind: NoLeader, Level: Failing, Text: "No leader: no writes, although a majority answers."}
+	if len(c.tooOld()) > 0 {
+		return f // checkReleases gives the advice.
+	}
 	if slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }) {
 		f.Advice = "Votes must be stored, so on slow disks an election takes several syncs."
 		return f

@@ -174,7 +174,7 @@ func (s *server) index() {
 		s.recorded, s.follows[p.Leader] = append(s.recorded, own), append(s.follows[p.Leader], own)
 		for _, sign := range p.Signs {
 			if sign.Peer == s.id && sign.Kind != recording.Replaced {
-				continue // Up to 0.10.0, a replacement could take its predecessor for a peer, and miss it.
+				continue // In summaries up to 0.10.0, a replacement may have taken its predecessor for a silent peer.
 			}
 			key := signKey{sign.Kind, sign.Peer}
 			if sign.Kind == recording.SlowLink && sign.Worst < 2*blur {

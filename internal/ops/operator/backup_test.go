@@ -147,7 +147,6 @@ func TestABackupFromAServerIsPartialIfThatHasLostDataSinceItsStatus(t *testing.T
 		{Cluster: wording.ClusterName(7), Revision: 4}: true,
 		{Cluster: wording.ClusterName(8), Revision: 5}: true,
 		{Cluster: wording.ClusterName(7), Revision: 5}: false,
-		{}: false, // 0.6.0 names neither
 	} {
 		if err := done.check(source); (err != nil) != partial {
 			t.Errorf("%+v: %v", done, err)

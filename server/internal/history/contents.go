@@ -66,8 +66,8 @@ type storedHistory struct {
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 
-	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // Releases before 0.10.0 ignore this field.
-	LogLimit     LogSize       `json:"log_limit,omitzero"` // Releases before 0.14.0 ignore this field.
+	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // A history before 0.10.0 lacks this field.
+	LogLimit     LogSize       `json:"log_limit,omitzero"` // A history before 0.14.0 lacks this field.
 }
 
 type storedBoot struct {

@@ -87,7 +87,7 @@ var errorReasons = []Description{
 	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
 	{
 		protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
-		"The cluster is still being restored. If the restore command was interrupted, run it again.",
+		"The server lacks keys of an interrupted key-by-key restore. If that lasts, restore the backup into empty servers.",
 	},
 	{
 		protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0,
@@ -174,12 +174,12 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0,
-		"The backup is unreadable, or the cluster was created for a different backup. Nothing was restored.",
+		"The backup is unreadable. Nothing was restored.",
 	},
 	{
 		protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The upgrade has not been finalized. If the message mentions a server, start, upgrade or " +
-			"remove that server first.",
+		"The upgrade has not been finalized, or a server is too old. If the message mentions a server, start, " +
+			"upgrade or remove that server first.",
 	},
 	{
 		protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0,

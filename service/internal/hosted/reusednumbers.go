@@ -14,7 +14,7 @@ import (
 //
 // That happens if a client misuses a session, for example by sharing it between processes. The table takes the second
 // command for a retry, and returns the first command's response, so the client would believe that its command was
-// applied. The table itself must keep doing that, because members compare their responses, also with members of 0.6.0.
+// applied. The table itself must keep doing that, because stored logs and digests rely on its responses.
 //
 // So reusedNumbers only observes, and never changes a response. It remembers hashes of each session's last command, and
 // notes a repetition whose hashes differ. The server that proposed the command then asks isDropped, and returns an

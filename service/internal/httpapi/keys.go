@@ -86,8 +86,8 @@ func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Reques
 }
 
 // parameterInBody matches a form, as curl -d or -F sends it, that has a parameter which restricts a write. A DELETE
-// with such a body is refused, because the restriction would be ignored. Any other body of a DELETE is ignored, as
-// 0.6.0 ignores it, because some libraries send back the item that they have read.
+// with such a body is refused, because the restriction would be ignored. Any other body of a DELETE is ignored,
+// because some libraries send back the item that they have read.
 var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *Gateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {

@@ -179,7 +179,7 @@ var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVe
 // a watch would otherwise silently miss the changes since the intended revision.
 func watchStart(r *http.Request) (*uint64, error) {
 	query := r.URL.Query()
-	// An empty value counts as none, as in 0.6.0, because a loop with after=$last sends it in its first pass.
+	// An empty value counts as none, because a loop with after=$last sends it in its first pass.
 	if query.Get("after") == "" {
 		if r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
 			return nil, apierror.New(protocol.BadRequest,

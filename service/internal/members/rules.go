@@ -43,7 +43,7 @@ func (c *Manager) checkOwnRules(ctx context.Context, address string, known *api.
 }
 
 // checkRulesOfNew is the leader's check. It returns an error if the leader has access rules, and a server that is not
-// yet a member lacks them. The leader has to check too, because a joining server before 0.10.0 makes no check itself.
+// yet a member lacks them. The leader has to check too, because it can't know that the new server has checked.
 func (c *Manager) checkRulesOfNew(ctx context.Context, newMember raft.Member, address string) error {
 	if !c.config.Guard.HasRules() {
 		return nil

@@ -105,9 +105,9 @@ func (c *pacedConnection) Close() error {
 }
 
 // closeWhenSilent closes a dialled connection that a firewall or a partition has left dead, so that the next request
-// dials again. A living member is never silent for long, because it pings an idle connection. A member before 0.10.0
-// sends no pings, so it is probed shortly before the limit. The limit grows with the bytes that may still be on their
-// way.
+// dials again. A living member is never silent for long, because it pings an idle connection. A proxy may not pass
+// the pings on, so the member is probed shortly before the limit. The limit grows with the bytes that may still be on
+// their way.
 func (c *pacedConnection) closeWhenSilent(probe func(ctx context.Context, address string)) {
 	for silent := range c.silentSeconds(c.open) {
 		switch {

@@ -35,8 +35,7 @@ const pipelinedMax = 4096
 // [pipelinedMax], because the result of a query takes memory until it is sent.
 const pipelinedQueriesMax = 128
 
-// defaultTimeoutMs is the timeout of a request that specifies none. Clients up to 0.7.0 never specify a timeout, and
-// resend a request after this time.
+// defaultTimeoutMs is the timeout of a request that specifies none.
 const defaultTimeoutMs = 3000
 
 // A pipeline serves the requests of one Pipeline stream.

@@ -37,7 +37,7 @@ type locks []environment.File
 // lockDirectory takes the locks of a directory. Unless it is for writing, it creates nothing.
 func lockDirectory(files environment.FileSystem, path string, writing bool) (locks, error) {
 	var held locks
-	if runtime.GOOS != "windows" { // releases up to 0.6.0 lock the file on Windows, and only the directory elsewhere
+	if runtime.GOOS != "windows" { // The directory's own lock needs no file, so it also works on a full disk.
 		directory, err := environment.Open(files, path)
 		if err != nil {
 			return nil, fmt.Errorf("osfile: opening the directory of a store: %w", err)

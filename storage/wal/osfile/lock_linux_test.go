@@ -24,26 +24,6 @@ func expectLocked(t *testing.T, path string) {
 	}
 }
 
-// Releases up to 0.6.0 lock only the directory itself.
-func TestEarlierReleasesAndThisOneExcludeEachOther(t *testing.T) {
-	path := t.TempDir()
-	earlier, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer earlier.Close()
-	take := func() error { return syscall.Flock(int(earlier.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
-	m := open(t, path, false)
-	if take() == nil {
-		t.Error("an earlier release can open a directory in use")
-	}
-	m.close(t)
-	if err := take(); err != nil {
-		t.Fatal(err)
-	}
-	expectLocked(t, path)
-}
-
 // Between fork and exec, a child has a duplicate of each descriptor.
 func TestAClosedDirectoryIsFreeWhileAChildProcessSharesItsFiles(t *testing.T) {
 	path, err := filepath.EvalSymlinks(t.TempDir())

@@ -81,7 +81,7 @@ func TestTheExpiryOfANeededIntermediateCertificateIsWarnedOf(t *testing.T) {
 	}
 }
 
-func TestAChainFailsAStrictCheckOnlyIfItFailedThatOfEarlierReleases(t *testing.T) {
+func TestWhichExpiringPartsOfAChainFailAStrictCheck(t *testing.T) {
 	for _, row := range []struct {
 		middle, root, other time.Duration
 		mistakes, doubts    int

@@ -17,7 +17,7 @@ import (
 // join makes the server a member as its settings say, and returns an error if it should exit.
 //
 // With join-once, a server whose directory is empty again neither replaces a member unnoticed, nor exits. It waits for
-// the operator, who may want to replace it or recover into it. Earlier releases have promised both without the setting.
+// the operator, who may want to replace it or recover into it. Without the setting, it does both.
 func (c *Command) join(ctx context.Context, running *service.Service, configuration *service.Config) error {
 	logger, record := configuration.Server.Logger, c.joinRecord()
 	joiner := operator.Joiner{

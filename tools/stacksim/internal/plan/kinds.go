@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -173,12 +172,6 @@ var drills = []Kind{
 	Recover, Hardships, Backup, DamagedFile, PermanentLoss, Rebootstrap, WipedDisk,
 }
 
-// renamedKinds maps the names that earlier releases accepted to the kinds that now cover those faults.
-var renamedKinds = map[string]Kind{
-	"cut-after-report": PowerCut, "wrong-time": ScheduledBackups, "deadline": Hardships, "outage": Hardships,
-	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
-}
-
 // Access stands for changes of the access rules. With Cluster.Access they go on throughout a run, so Plan.Faults does not list them.
 const Access Kind = "access"
 
@@ -188,7 +181,7 @@ func (k *Kind) UnmarshalText(text []byte) error {
 	for _, c := range slices.Concat(choices, hardshipChoices) {
 		all = append(all, c.kind)
 	}
-	if *k = cmp.Or(renamedKinds[string(text)], Kind(text)); !slices.Contains(all, *k) {
+	if *k = Kind(text); !slices.Contains(all, *k) {
 		return fmt.Errorf("%q is no kind of fault: there are %s", text, all)
 	}
 	return nil
