@@ -32,11 +32,6 @@ func OpenBackup(name string, open func() (io.ReadCloser, error)) (*Backup, error
 	return b, err
 }
 
-// OpenBackupFile is OpenBackup for a file.
-func OpenBackupFile(files environment.FileSystem, name string) (*Backup, error) {
-	return OpenBackup(name, func() (io.ReadCloser, error) { return environment.Open(files, name) })
-}
-
 // BackupOf is like [OpenBackup], for a backup that a function writes. The function must write the same bytes on every
 // call.
 func BackupOf(name string, write func(io.Writer) error) (*Backup, error) {
