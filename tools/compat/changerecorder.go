@@ -11,22 +11,15 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/callers"
+	"github.com/driftless-raft/driftless/internal/harness/clientprocess"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// A library is the part of package client that the upgrade check calls. It is implemented by today's client, and by a
-// proxy for a process that uses a release's client.
-type library interface {
-	callers.Store
-
-	Watch(ctx context.Context, prefix string, after uint64) iter.Seq2[client.Event, error]
-}
-
 // A changeRecorder spreads calls over several client libraries. It records the
 // acknowledged changes, and the changes that each library's watch reports.
 type changeRecorder struct {
-	libraries []library
+	libraries []callers.Store
 	turn      atomic.Int64
 	stop      context.CancelFunc
 	tasks     sync.WaitGroup
@@ -37,23 +30,22 @@ type changeRecorder struct {
 	failed       error                     // the errors of all watches that have failed
 }
 
-// newChangeRecorder returns a recorder, and starts a watch of all keys with each library.
-func newChangeRecorder(libraries ...library) *changeRecorder {
-	r := &changeRecorder{libraries: libraries, acknowledged: map[uint64]client.Event{}}
+// newChangeRecorder returns a recorder for both releases' libraries, and starts a watch of all keys with each.
+func newChangeRecorder(current *client.Client, old *clientprocess.Store) *changeRecorder {
+	r := &changeRecorder{
+		libraries: []callers.Store{current, old}, acknowledged: map[uint64]client.Event{}, watched: []map[uint64]client.Event{{}, {}},
+	}
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(context.Background())
-	for i, with := range libraries {
-		r.watched = append(r.watched, map[uint64]client.Event{})
-		r.tasks.Go(func() { r.watch(ctx, i, with) })
-	}
+	r.tasks.Go(func() { r.watch(ctx, 0, current.Watch(ctx, "", 0)) })
+	r.tasks.Go(func() { r.watch(ctx, 1, old.WatchAll(ctx)) })
 	return r
 }
 
-// watch watches all keys with one library, records the changes that the watch reports, and checks that their revisions
-// have no gaps.
-func (r *changeRecorder) watch(ctx context.Context, number int, with library) {
+// watch records the changes that one library's watch reports, and checks that their revisions have no gaps.
+func (r *changeRecorder) watch(ctx context.Context, number int, events iter.Seq2[client.Event, error]) {
 	last := uint64(0)
-	for event, err := range with.Watch(ctx, "", 0) {
+	for event, err := range events {
 		if err == nil && event.Revision != last+1 {
 			err = verdict.FindingError(fmt.Sprintf("a watch went from revision %d to %d", last, event.Revision))
 		}
@@ -72,7 +64,7 @@ func (r *changeRecorder) watch(ctx context.Context, number int, with library) {
 }
 
 // next returns the library for the next call, in round-robin order.
-func (r *changeRecorder) next() library {
+func (r *changeRecorder) next() callers.Store {
 	return r.libraries[int(r.turn.Add(1))%len(r.libraries)]
 }
 

@@ -10,15 +10,12 @@ import (
 const chart = "deploy/helm/driftless"
 
 // chart renders the released Helm chart and the current chart with the same values, and looks for differences that
-// would break an upgrade. Without --helm, it only records that the check was skipped.
+// would break an upgrade.
 func (comp *comparison) chart(ctx context.Context) error {
-	what := "today's chart upgrades the released one"
 	if comp.Helm == "" {
-		skipped := result{Release: comp.old.name, What: what, Elsewhere: "deploy/check/run, which has Helm"}
-		comp.report.Results = append(comp.report.Results, skipped)
+		comp.logf("skipping the chart, which deploy/check/run compares with --helm")
 		return nil
 	}
-	comp.logf("Helm chart")
 	files, err := filepath.Glob(filepath.Join(comp.old.source, "deploy/check/values/*.yaml"))
 	if err != nil {
 		return err
@@ -28,13 +25,13 @@ func (comp *comparison) chart(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		name := what + " with the values of " + strings.TrimPrefix(values, comp.old.source+"/")
+		name := "the chart of " + comp.old.name + " is upgraded with the values of " + strings.TrimPrefix(values, comp.old.source+"/")
 		is, err := comp.render(ctx, comp.new.source, values, "--is-upgrade")
 		if err != nil {
 			comp.recordError(name, err)
 			continue
 		}
-		comp.record(name, upgradeProblems(was, is))
+		comp.record(name, upgradeProblems(was, is)...)
 	}
 	return nil
 }

@@ -3,91 +3,45 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"runtime"
-	"slices"
-	"strings"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// Every server uses these ports, which is possible because each server has its own loopback address.
-const (
-	peerPort   = 7300
-	clientPort = 7400
-	adminPort  = 7500
-)
+// progressBetween is how many operations the clients must complete after a server is stopped, and again after it is
+// restarted, so that each stage of an upgrade is tested under load.
+const progressBetween = 100
 
-// segmentBytes is the smallest allowed size of a log segment.
-const segmentBytes = 4 << 20
-
-// A cluster is a set of `driftless serve` processes, each of which runs a released binary or the current binary.
-type cluster struct {
-	*proccluster.Cluster
-	members []*member
-}
-
-// A member is one server, with its own directory.
-type member struct {
-	*proccluster.Server
-	home     string   // the server's working directory; if empty, the working directory of this process
-	settings []string // flags in addition to the addresses and other flags that every server gets
-}
-
-// newCluster makes an empty cluster in a folder.
-func newCluster(folder string) (*cluster, error) {
+// newCluster prepares a number of servers in a folder, and does not start them.
+func newCluster(folder string, size int) (*proccluster.Cluster, error) {
 	if runtime.GOOS != "linux" {
 		return nil, errors.New("servers need loopback addresses beside 127.0.0.1, as Linux has them")
 	}
-	ports := proccluster.Ports{Client: clientPort, Peer: peerPort, Admin: adminPort}
-	config := proccluster.Config{Folder: folder, Ports: ports, Logs: proccluster.NewLogs()}
-	c := &cluster{Cluster: proccluster.New(config)}
-	free, err := net.Listen("tcp", c.Address(1, clientPort))
-	if err != nil {
-		return nil, fmt.Errorf("servers need the default ports at loopback addresses of their own: %w", err)
+	ports := proccluster.Ports{Peer: 7300, Client: 7400, Admin: 7500}
+	c := proccluster.New(proccluster.Config{Folder: folder, Ports: ports, Logs: proccluster.NewLogs()})
+	for range size {
+		c.Add()
 	}
-	return c, errors.Join(free.Close(), os.MkdirAll(folder, 0o700))
+	return c, os.MkdirAll(folder, 0o700)
 }
 
-// add adds a server to the cluster, but does not start it.
-func (c *cluster) add(settings ...string) *member {
-	m := &member{Server: c.Add(), settings: settings}
-	c.members = append(c.members, m)
-	return m
+// stop ends a server's process. It alternates between a crash and a graceful stop, by the number of the turn.
+func stop(ctx context.Context, s *proccluster.Server, turn int) error {
+	if turn%2 == 0 {
+		return errors.Join(s.CheckRunning(), s.Kill())
+	}
+	return s.Stop(ctx)
 }
 
-// flags returns the command-line flags with which the server is started.
-func (m *member) flags() []string {
-	return append([]string{
-		"--address=" + m.ClientAddress, "--peer-address=" + m.PeerAddress, "--admin-address=" + m.AdminAddress,
-		"--directory=" + m.Directory, fmt.Sprintf("--segment-bytes=%d", segmentBytes), "--log-format=json",
-	}, m.settings...)
+// awaitProgress waits until a count of completed operations has risen by progressBetween.
+func awaitProgress(ctx context.Context, completed func() int, where string) error {
+	goal := completed() + progressBetween
+	return proccluster.Until(ctx, "clients make no progress "+where, func(context.Context) bool { return completed() >= goal })
 }
 
-// start starts the server and waits until it serves.
-func (m *member) start(ctx context.Context, program string) error {
-	return m.launch(ctx, nil, append([]string{program, "serve"}, m.flags()...)...)
-}
-
-// launch runs a command that starts the server, and waits until the server is serving. The flag --with-parent makes the
-// server exit when this process does.
-func (m *member) launch(ctx context.Context, environment []string, words ...string) error {
-	command := exec.Command(words[0], append(words[1:], "--with-parent")...)
-	command.Dir = m.home
-	command.Env = append(withoutSettings(os.Environ()), environment...)
-	return m.Start(ctx, command, "serving")
-}
-
-// newOperator returns an operator that runs the given binary. The operator does not inherit DRIFTLESS_ variables, so
-// that the settings of whoever runs this tool can't affect a check.
-func newOperator(program, home string) *proccluster.Operator {
-	return &proccluster.Operator{Program: program, Home: home, Environment: withoutSettings(os.Environ())}
-}
-
-// withoutSettings removes the DRIFTLESS_ variables from an environment.
-func withoutSettings(environment []string) []string {
-	return slices.DeleteFunc(environment, func(variable string) bool { return strings.HasPrefix(variable, "DRIFTLESS_") })
+// baselineError describes a failure that involves only the previous release. Such a failure says nothing about
+// compatibility, so the returned error does not wrap err, which may be a finding.
+func (comp *comparison) baselineError(err error) error {
+	return errors.New(comp.old.name + " does not work by itself here: " + err.Error())
 }

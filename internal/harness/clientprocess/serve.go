@@ -1,81 +1,103 @@
+// Package clientprocess uses the client library from another process. Its source is compiled with the library of the
+// previous release too, so it may use only what that release has.
 package clientprocess
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
+	"iter"
+	"net/rpc"
+	"net/rpc/jsonrpc"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
 )
 
-// Serve executes the requests of a [Store] in another process, until its input
-// ends.
+// These types are aliases because package rpc refuses named types that are not exported.
+type (
+	// A request asks the other process for one call of the library.
+	request = struct {
+		Call     string // put, delete, swap, get, range or watch
+		Key      string // For a range, this is the key after which the page begins.
+		Value    []byte
+		Revision uint64 // A swap expects this revision.
+		Mode     int    // the index of a read's consistency in readModes
+		Timeout  time.Duration
+	}
+	// A response is what the library has returned.
+	response = struct {
+		Done     bool // Done means found or swapped.
+		Revision uint64
+		Event    client.Event // A get uses only the event's item.
+		Page     client.Page
+		Failure  *client.Error
+	}
+)
+
+var readModes = []client.Freshness{client.Linearizable, client.Lease, client.Stale(0)}
+
+// Serve executes the requests of a [Store] until its input ends.
 func Serve(c *client.Client, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(context.Background())
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	defer cancel()
-	var mutex sync.Mutex
-	to := json.NewEncoder(out)
-	reply := func(a *answer) {
-		mutex.Lock()
-		defer mutex.Unlock()
-		_ = to.Encode(a) // If nothing reads the answers, the requests end too.
+	l := &library{client: c}
+	var endWatch func()
+	l.nextEvent, endWatch = iter.Pull2(c.Watch(ctx, "", 0))
+	defer func() {
+		cancel()
+		l.watching.Lock()
+		defer l.watching.Unlock()
+		endWatch()
+	}()
+	server := rpc.NewServer()
+	if err := server.RegisterName("Library", l); err != nil {
+		return err
 	}
-	for from := json.NewDecoder(bufio.NewReader(in)); ; {
-		r := &request{}
-		err := from.Decode(r)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		tasks.Go(func() {
-			if r.Call == "watch" {
-				watch(ctx, c, r, reply)
-				return
-			}
-			ctx, cancel := context.WithTimeout(ctx, time.Duration(r.TimeoutMs)*time.Millisecond)
-			defer cancel()
-			reply(execute(ctx, c, r))
-		})
-	}
+	// ServeCodec would wait for a pending watch, so the end of the input is noticed here.
+	requests, forward := io.Pipe()
+	go server.ServeCodec(jsonrpc.NewServerCodec(pipes{requests, out}))
+	_, err := io.Copy(forward, in)
+	return errors.Join(err, forward.Close())
 }
 
-// execute makes one call.
-func execute(ctx context.Context, c *client.Client, r *request) *answer {
-	a := &answer{Number: r.Number, Done: true}
-	var err error
+// pipes makes a connection of two pipes.
+type pipes struct {
+	io.ReadCloser
+	io.Writer
+}
+
+// A library serves calls of the client library, and one watch of all keys.
+type library struct {
+	client *client.Client
+
+	watching  sync.Mutex // The functions of iter.Pull2 must not run concurrently.
+	nextEvent func() (client.Event, error, bool)
+}
+
+// Execute makes one call. Each call of a watch returns its next event.
+func (l *library) Execute(r *request, a *response) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
+	defer cancel()
 	switch r.Call {
 	case "put":
-		a.Revision, err = c.Put(ctx, r.Key, r.Value)
+		a.Revision, err = l.client.Put(ctx, r.Key, r.Value)
 	case "delete":
-		a.Done, a.Revision, err = c.Delete(ctx, r.Key)
+		a.Done, a.Revision, err = l.client.Delete(ctx, r.Key)
 	case "swap":
-		a.Done, a.Revision, err = c.CompareAndSwap(ctx, r.Key, r.Revision, r.Value)
+		a.Done, a.Revision, err = l.client.CompareAndSwap(ctx, r.Key, r.Revision, r.Value)
 	case "get":
-		var item client.Item
-		item, a.Done, err = c.Get(ctx, r.Key, freshness[r.Freshness])
-		a.Items = []client.Item{item}
+		a.Event.Item, a.Done, err = l.client.Get(ctx, r.Key, readModes[r.Mode])
 	case "range":
-		var page client.Page
-		page, err = c.Range(ctx, client.Range{After: r.Key, Freshness: freshness[r.Freshness]})
-		a.Items, a.Revision, a.More = page.Items, page.Revision, page.More
-	default:
-		err = errors.New("there is no call " + r.Call)
+		a.Page, err = l.client.Range(ctx, client.Range{After: r.Key, Freshness: readModes[r.Mode]})
+	case "watch":
+		l.watching.Lock()
+		defer l.watching.Unlock()
+		a.Event, err, _ = l.nextEvent()
 	}
-	a.Failure = failureOf(err)
-	return a
-}
-
-// watch answers with each event.
-func watch(ctx context.Context, c *client.Client, r *request, reply func(*answer)) {
-	for event, err := range c.Watch(ctx, r.Key, r.Revision) {
-		reply(&answer{Number: r.Number, Items: []client.Item{event.Item}, Done: event.Deleted, Failure: failureOf(err)})
+	if known, is := errors.AsType[*client.Error](err); is {
+		a.Failure = &client.Error{Reason: known.Reason, Message: known.Error(), Unknown: known.Unknown}
+		return nil
 	}
+	return err
 }

@@ -47,32 +47,3 @@ func TestACloneWithoutAReleasedCommitGetsFetchInstructions(t *testing.T) {
 		t.Errorf("in a whole clone: %v", err)
 	}
 }
-
-func TestTheListOfReleasesIsReadAndSearched(t *testing.T) {
-	const list = "# comment\n0.6.0 3cf6074\n0.7.0 abcdef0\n"
-	if all, err := releases(list); err != nil || len(all) != 2 || all[1].name != "0.7.0" || all[1].commit != "abcdef0" {
-		t.Errorf("%+v, %v", all, err)
-	}
-	if one, err := releases(list, "0.6.0"); err != nil || len(one) != 1 || one[0].commit != "3cf6074" {
-		t.Errorf("%+v, %v", one, err)
-	}
-	if _, err := releases(list, "1.0.0"); err == nil || !strings.Contains(err.Error(), "0.6.0, 0.7.0") {
-		t.Errorf("a release that there is not: %v", err)
-	}
-}
-
-func TestOldestAndNewestStandForTheEndsOfTheList(t *testing.T) {
-	const list = "0.8.0 a\n0.9.0 b\n0.10.0 c\n"
-	for wanted, want := range map[string]string{
-		"oldest newest": "ac", "newest": "c", "newest 0.9.0": "bc", "oldest 0.8.0": "a",
-	} {
-		found, err := releases(list, strings.Fields(wanted)...)
-		got := ""
-		for _, r := range found {
-			got += r.commit
-		}
-		if got != want || err != nil {
-			t.Errorf("%s: got the commits %q and %v, want %q", wanted, got, err, want)
-		}
-	}
-}

@@ -61,7 +61,7 @@ func TestAStoreAnswersAsTheLibraryOfTheOtherProcessDoes(t *testing.T) {
 		t.Errorf("a deletion: %v, %d, %v", found, third, err)
 	}
 	seen := 0
-	for event, err := range s.Watch(ctx, "", 0) {
+	for event, err := range s.WatchAll(ctx) {
 		if seen++; err != nil || event.Revision != uint64(seen) || event.Deleted != (seen == 3) {
 			t.Fatalf("event %d: %+v, %v", seen, event, err)
 		}
