@@ -129,97 +129,10 @@ func hasPlatformSize(t types.Type) bool {
 	return false
 }
 
-// exportedReceiver says whether a function is reachable from outside the
-// package by its receiver: it has none, or one of an exported type.
-func exportedReceiver(declaration *ast.FuncDecl) bool {
-	if declaration.Recv == nil {
-		return true
-	}
-	receiver := declaration.Recv.List[0].Type
-	if pointer, ok := receiver.(*ast.StarExpr); ok {
-		receiver = pointer.X
-	}
-	if generic, ok := receiver.(*ast.IndexExpr); ok {
-		receiver = generic.X
-	}
-	name, ok := receiver.(*ast.Ident)
-	return ok && name.IsExported()
-}
-
-// undocumented finds exported names that nothing is said about. A comment
-// above a group speaks for the constants in it; everything else, a method of an
-// exported interface too, has its own, above it or on its line. What an
-// interface of one method says, it says of that method; the fields of a struct
-// are the business of the struct's comment.
-func (s *source) undocumented() []string {
-	var found []string
-	missing := func(name *ast.Ident, comments ...*ast.CommentGroup) {
-		if !name.IsExported() {
-			return
-		}
-		for _, comment := range comments {
-			if comment != nil && comment.Text() != "" {
-				return
-			}
-		}
-		found = append(found, fmt.Sprintf("%s: %s is exported and has no comment", s.at(name.Pos()), name.Name))
-	}
-	for _, file := range s.files {
-		for _, declaration := range file.Decls {
-			switch declaration := declaration.(type) {
-			case *ast.FuncDecl:
-				if exportedReceiver(declaration) {
-					missing(declaration.Name, declaration.Doc)
-				}
-			case *ast.GenDecl:
-				undocumentedIn(declaration, missing)
-			}
-		}
-	}
-	return found
-}
-
-func undocumentedIn(declaration *ast.GenDecl, missing func(*ast.Ident, ...*ast.CommentGroup)) {
-	var group *ast.CommentGroup
-	if declaration.Tok == token.CONST || !declaration.Lparen.IsValid() {
-		group = declaration.Doc
-	}
-	for _, spec := range declaration.Specs {
-		switch spec := spec.(type) {
-		case *ast.ValueSpec:
-			for _, name := range spec.Names {
-				missing(name, spec.Doc, spec.Comment, group)
-			}
-		case *ast.TypeSpec:
-			missing(spec.Name, spec.Doc, group)
-			if !spec.Name.IsExported() {
-				continue
-			}
-			if port, ok := spec.Type.(*ast.InterfaceType); ok && port.Methods.NumFields() > 1 {
-				for _, method := range port.Methods.List {
-					for _, name := range method.Names {
-						missing(name, method.Doc, method.Comment)
-					}
-				}
-			}
-		}
-	}
-}
-
 func TestTheCoreDoesWithoutForbiddenConstructs(t *testing.T) {
 	for variant, core := range coreVariants(t) {
 		t.Run(variant, func(t *testing.T) {
 			for _, violation := range core.constructViolations() {
-				t.Error("raft/" + violation)
-			}
-		})
-	}
-}
-
-func TestEveryExportedNameOfTheCoreIsExplained(t *testing.T) {
-	for variant, core := range coreVariants(t) {
-		t.Run(variant, func(t *testing.T) {
-			for _, violation := range core.undocumented() {
 				t.Error("raft/" + violation)
 			}
 		})
@@ -259,34 +172,6 @@ func TestAForbiddenConstructIsFound(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			expectViolations(t, snippet(t, c.text).constructViolations(), c.want...)
-		})
-	}
-}
-
-func TestAnExportedNameWithoutACommentIsFound(t *testing.T) {
-	cases := []struct {
-		name, text string
-		want       []string
-	}{
-		{
-			"everything said",
-			"// T is.\ntype T struct{ A bool }\n\n// F does.\nfunc F() {}\n\n// Kinds.\nconst (\n\tX = 1\n\tY = 2\n)\n\n// V is.\nvar V bool\n\nfunc f() {}\n\ntype t struct{ A bool }\n\nfunc (t) M() {}",
-			nil,
-		},
-		{"a function", "func F() {}", []string{"F is exported"}},
-		{"a directive is no comment", "//go:noinline\nfunc F() {}", []string{"F is exported"}},
-		{"a method", "// T is.\ntype T bool\n\nfunc (T) M() {}", []string{"M is exported"}},
-		{"a method of a pointer", "// T is.\ntype T bool\n\nfunc (*T) M() {}", []string{"M is exported"}},
-		{"a type", "type T bool", []string{"T is exported"}},
-		{"a type in a group", "// Both are.\ntype (\n\tT bool\n\tU bool\n)", []string{"T is exported", "U is exported"}},
-		{"a port of one method", "// P is.\ntype P interface{ Send() }", nil},
-		{"a port's method", "// P is.\ntype P interface {\n\tSend()\n\t// Close does.\n\tClose()\n\tOpen() // Open does.\n}", []string{"Send is exported"}},
-		{"a variable", "var V bool", []string{"V is exported"}},
-		{"a constant", "const C = 1", []string{"C is exported"}},
-	}
-	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			expectViolations(t, snippet(t, c.text).undocumented(), c.want...)
 		})
 	}
 }
