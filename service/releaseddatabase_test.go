@@ -24,32 +24,34 @@ func TestAReleasedMachineOnDiskCountsOn(t *testing.T) {
 		"from its snapshot": {directory: true, wantRestores: 1},
 		"from its backup":   {wantRestores: 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			saved := struct {
-				Committed int
-				Records   map[string][]byte
-			}{Records: map[string][]byte{}}
-			if from.database {
-				released.Expect(t, "0.8.0/database", &saved)
-			}
-			machine := &storedCounter{committed: saved.Committed, records: saved.Records}
-			config := &service.Config{Machine: statemachine.Adapt(machine), Server: server.Config{Directory: t.TempDir()}}
-			if from.directory {
-				config.Server.Directory = released.Unpack(t, "0.8.0/database")
-			}
-			s, err := service.New(config)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !from.directory {
-				fixtures.RestoreAlone(t, s, released.Read(t, "0.8.0/database.backup"))
-			}
-			got, err := applyOnce(t.Context(), s.Address())
-			if err = errors.Join(err, s.Close(t.Context())); string(got) != "4" || machine.restores != from.wantRestores {
-				t.Errorf("got %q and %v after %d restores, want 4 after %d", got, err, machine.restores, from.wantRestores)
-			}
-		})
+		for _, sample := range released.All(t, "database") {
+			t.Run(sample+" "+name, func(t *testing.T) {
+				t.Parallel()
+				saved := struct {
+					Committed int
+					Records   map[string][]byte
+				}{Records: map[string][]byte{}}
+				if from.database {
+					released.Expect(t, sample, &saved)
+				}
+				machine := &storedCounter{committed: saved.Committed, records: saved.Records}
+				config := &service.Config{Machine: statemachine.Adapt(machine), Server: server.Config{Directory: t.TempDir()}}
+				if from.directory {
+					config.Server.Directory = released.Unpack(t, sample)
+				}
+				s, err := service.New(config)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if !from.directory {
+					fixtures.RestoreAlone(t, s, released.Read(t, sample+".backup"))
+				}
+				got, err := applyOnce(t.Context(), s.Address())
+				if err = errors.Join(err, s.Close(t.Context())); string(got) != "4" || machine.restores != from.wantRestores {
+					t.Errorf("got %q and %v after %d restores, want 4 after %d", got, err, machine.restores, from.wantRestores)
+				}
+			})
+		}
 	}
 }
 

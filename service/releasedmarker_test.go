@@ -17,7 +17,9 @@ func TestAReleasedMarkerOfACompleteClusterIsFound(t *testing.T) {
 }
 
 func TestAReleasedMarkerOfAccessRulesIsFound(t *testing.T) {
-	if _, err := os.Stat(filepath.Join(released.Unpack(t, "0.11.0/rules"), datadir.HadRules)); err != nil {
-		t.Errorf("got %v, want the file that the release has written", err)
+	for _, sample := range released.All(t, "rules") {
+		if _, err := os.Stat(filepath.Join(released.Unpack(t, sample), datadir.HadRules)); err != nil {
+			t.Errorf("got %v, want the file that the release has written", err)
+		}
 	}
 }

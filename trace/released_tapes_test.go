@@ -51,7 +51,7 @@ func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
 }
 
 func TestReleasedTapesWithLaterOptionsAreReplayed(t *testing.T) {
-	for _, name := range []string{"0.11.0/silence.tape", "0.12.0/shorter-timeouts.tape"} {
+	for _, name := range append(released.All(t, "silence.tape"), released.All(t, "shorter-timeouts.tape")...) {
 		tape, err := trace.ReadTape(bytes.NewReader(released.Read(t, name)))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)

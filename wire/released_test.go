@@ -35,18 +35,20 @@ func TestFramesOfAnEarlierReleaseMeanWhatTheyMeantAndAreStillWritten(t *testing.
 }
 
 func TestReleasedFramesAboutOldCopiesMeanWhatTheyMeantAndAreStillWritten(t *testing.T) {
-	var frames [2]released.Frame
-	released.Expect(t, "0.7.0/old-copy-frames", &frames)
-	for _, want := range frames {
-		var got wire.Frame
-		damage, bootID := got.Decode(want.Bytes), wire.BootID(want.Bytes)
-		if damage != wire.OldCopyCheckFrame || got.Message != want.Message || bootID != want.BootID {
-			t.Errorf("got %+v of boot %d (%v), want %+v of boot %d", got.Message, bootID, damage, want.Message, want.BootID)
-		}
-		again := make([]byte, len(want.Bytes))
-		again = again[:wire.PutBootID(again, wire.Encode(&want.Message, &want.Payload, again), want.BootID)]
-		if !bytes.Equal(again, want.Bytes) {
-			t.Errorf("written as %x, want %x", again, want.Bytes)
+	for _, sample := range released.All(t, "old-copy-frames") {
+		var frames [2]released.Frame
+		released.Expect(t, sample, &frames)
+		for _, want := range frames {
+			var got wire.Frame
+			damage, bootID := got.Decode(want.Bytes), wire.BootID(want.Bytes)
+			if damage != wire.OldCopyCheckFrame || got.Message != want.Message || bootID != want.BootID {
+				t.Errorf("got %+v of boot %d (%v), want %+v of boot %d", got.Message, bootID, damage, want.Message, want.BootID)
+			}
+			again := make([]byte, len(want.Bytes))
+			again = again[:wire.PutBootID(again, wire.Encode(&want.Message, &want.Payload, again), want.BootID)]
+			if !bytes.Equal(again, want.Bytes) {
+				t.Errorf("written as %x, want %x", again, want.Bytes)
+			}
 		}
 	}
 }

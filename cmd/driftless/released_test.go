@@ -76,17 +76,19 @@ func TestABackupOfAnEarlierReleaseIsRestoredWhole(t *testing.T) {
 
 func TestReleasedKeysKeepTheirTimeToLive(t *testing.T) {
 	t.Parallel()
-	u := newUser(t)
-	saved, recovered := filepath.Join(u.home, "saved"), filepath.Join(u.home, "recovered")
-	clitest.WriteText(t, saved, string(released.Read(t, "0.8.0/expiring.backup")))
-	u.mustRun("cluster recover " + released.Unpack(t, "0.8.0/expiring") + " --backup " + recovered)
-	const want = `{"key":"a","value":"1","revision":1,"ttl":"24h0m0s"}
+	for _, sample := range released.All(t, "expiring") {
+		u := newUser(t)
+		saved, recovered := filepath.Join(u.home, "saved"), filepath.Join(u.home, "recovered")
+		clitest.WriteText(t, saved, string(released.Read(t, sample+".backup")))
+		u.mustRun("cluster recover " + released.Unpack(t, sample) + " --backup " + recovered)
+		const want = `{"key":"a","value":"1","revision":1,"ttl":"24h0m0s"}
 {"key":"b","value":"2","revision":2,"ttl":"1h0m0s"}
 {"key":"c","value":"3","revision":3}
 {"key":"d","value":"4","revision":4}`
-	for _, file := range []string{saved, recovered} {
-		if got := strings.TrimSpace(u.mustRun("kv export --backup " + file)); got != want {
-			t.Errorf("%s: got\n%s\nwant\n%s", file, got, want)
+		for _, file := range []string{saved, recovered} {
+			if got := strings.TrimSpace(u.mustRun("kv export --backup " + file)); got != want {
+				t.Errorf("%s: got\n%s\nwant\n%s", file, got, want)
+			}
 		}
 	}
 }
@@ -94,17 +96,16 @@ func TestReleasedKeysKeepTheirTimeToLive(t *testing.T) {
 func TestReleasedSummariesStillExplainTheirIncident(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	for sample, want := range map[string]string{
-		"0.8.0/incident.tar":  "Server 1 had crashed.",
-		"0.9.0/incident.tar":  "Server 1 had crashed.",
-		"0.9.0/refusals.tar":  "Server 1 refused 3 requests that would have exceeded its quota.",
-		"0.10.0/incident.tar": "Server 1 had crashed.",
-		"0.10.0/refusals.tar": "Server 1 refused 3 requests that would have exceeded its quota.",
+	for kind, want := range map[string]string{
+		"incident.tar": "Server 1 had crashed.",
+		"refusals.tar": "Server 1 refused 3 requests that would have exceeded its quota.",
 	} {
-		file := filepath.Join(t.TempDir(), "incident.tar")
-		clitest.WriteText(t, file, string(released.Read(t, sample)))
-		if got := u.mustRun("explain " + file + " --output " + file + ".html"); !strings.Contains(got, want) {
-			t.Errorf("%s: got %q, want %q in it", sample, got, want)
+		for _, sample := range released.All(t, kind) {
+			file := filepath.Join(t.TempDir(), "incident.tar")
+			clitest.WriteText(t, file, string(released.Read(t, sample)))
+			if got := u.mustRun("explain " + file + " --output " + file + ".html"); !strings.Contains(got, want) {
+				t.Errorf("%s: got %q, want %q in it", sample, got, want)
+			}
 		}
 	}
 }

@@ -11,17 +11,19 @@ import (
 )
 
 func TestAReleasedSummaryWithProblemsAndFailedAnswersIsReadWhole(t *testing.T) {
-	want, err := os.ReadFile(filepath.Join(released.Unpack(t, "0.10.0/problems"), "summary-0000000000000001"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got strings.Builder
-	for summary := range Decode(want) {
-		if err := json.NewEncoder(&got).Encode(summary); err != nil {
+	for _, sample := range released.All(t, "problems") {
+		want, err := os.ReadFile(filepath.Join(released.Unpack(t, sample), "summary-0000000000000001"))
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	if got.String() != string(want) {
-		t.Errorf("got\n%s\nwant\n%s", &got, want)
+		var got strings.Builder
+		for summary := range Decode(want) {
+			if err := json.NewEncoder(&got).Encode(summary); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got.String() != string(want) {
+			t.Errorf("got\n%s\nwant\n%s", &got, want)
+		}
 	}
 }

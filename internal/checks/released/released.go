@@ -18,15 +18,18 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
 //go:embed testdata
 var samples embed.FS
 
-// ForEach runs a test once for each release that has samples. Each has all the kinds of samples that earlier ones have.
+// ForEach runs a test once for each release that has samples. Each has all the kinds of samples that 0.6.0 has.
 func ForEach(t *testing.T, test func(t *testing.T, release string)) {
 	t.Helper()
 	folders, err := samples.ReadDir("testdata")
@@ -36,6 +39,20 @@ func ForEach(t *testing.T, test func(t *testing.T, release string)) {
 	for _, folder := range folders {
 		t.Run(folder.Name(), func(t *testing.T) { test(t, folder.Name()) })
 	}
+}
+
+// All returns a sample of every release that has it, such as "0.7.0/custom" and "0.8.0/custom" for "custom". A test that
+// uses All covers the samples of a new release without a change.
+func All(t testing.TB, name string) (found []string) {
+	t.Helper()
+	files, err := fs.Glob(samples, "testdata/*/"+name+".*")
+	if len(files) == 0 {
+		t.Fatalf("got no sample %s and %v, want some", name, err)
+	}
+	for _, file := range files {
+		found = append(found, path.Base(path.Dir(file))+"/"+name)
+	}
+	return slices.Compact(found)
 }
 
 // Unpack extracts a directory sample into a temporary folder and returns its
@@ -59,11 +76,11 @@ func Unpack(t testing.TB, name string) string {
 }
 
 // unpack creates a folder or a sparse file: the samples are mostly zeros.
-func unpack(path string, entry *tar.Header, from io.Reader) error {
+func unpack(name string, entry *tar.Header, from io.Reader) error {
 	if entry.Typeflag == tar.TypeDir {
-		return os.MkdirAll(path, 0o700)
+		return os.MkdirAll(name, 0o700)
 	}
-	file, err := os.Create(path)
+	file, err := os.Create(name)
 	if err != nil {
 		return err
 	}
@@ -81,7 +98,7 @@ func unpack(path string, entry *tar.Header, from io.Reader) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = nil
 	}
-	return errors.Join(err, file.Truncate(entry.Size), file.Close(), os.Chtimes(path, entry.ModTime, entry.ModTime))
+	return errors.Join(err, file.Truncate(entry.Size), file.Close(), os.Chtimes(name, entry.ModTime, entry.ModTime))
 }
 
 // Read returns the bytes of a sample.

@@ -29,6 +29,17 @@ func TestTheLogsOfEveryReleaseOpenWholeAndTakeWrites(t *testing.T) {
 	released.ForEach(t, logsOpenWholeAndTakeWrites)
 }
 
+func TestAReleasedLogWithTheChoiceOfAnInitialStateOpensWhole(t *testing.T) {
+	for _, sample := range released.All(t, "chosen") {
+		var want released.Log
+		released.Expect(t, sample, &want)
+		m, _ := reopen(t, released.Unpack(t, sample)+"/1")
+		if got := released.ReadLog(m); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got\n%+v\nwant\n%+v", sample, got, want)
+		}
+	}
+}
+
 func logsOpenWholeAndTakeWrites(t *testing.T, release string) {
 	for _, name := range []string{"server1", "server2", "server4", "founder", "waiting"} {
 		t.Run(name, func(t *testing.T) {

@@ -18,8 +18,10 @@ func releasedNames(t *testing.T, sample string) (found foundNames) {
 }
 
 func TestAReleasedRecordOfExactNamesIsRead(t *testing.T) {
-	if got := releasedNames(t, "0.13.0/peer-names-exact"); !got.AllExact {
-		t.Errorf("got %+v, want that all names are exact", got)
+	for _, sample := range released.All(t, "peer-names-exact") {
+		if got := releasedNames(t, sample); !got.AllExact {
+			t.Errorf("got %+v, want that all names are exact", got)
+		}
 	}
 }
 
@@ -30,8 +32,10 @@ func TestAReleasedRecordKeepsItsPeerName(t *testing.T) {
 }
 
 func TestAReleasedRecordOfAWildcardIsRead(t *testing.T) {
-	got, err := x509.ParseCertificate(releasedNames(t, "0.13.0/peer-names-wildcard").Wildcards[2])
-	if want := []string{"*.apps.svc"}; err != nil || !slices.Equal(got.DNSNames, want) {
-		t.Errorf("got %v (%v), want a certificate for %q", got, err, want)
+	for _, sample := range released.All(t, "peer-names-wildcard") {
+		got, err := x509.ParseCertificate(releasedNames(t, sample).Wildcards[2])
+		if want := []string{"*.apps.svc"}; err != nil || !slices.Equal(got.DNSNames, want) {
+			t.Errorf("got %v (%v), want a certificate for %q", got, err, want)
+		}
 	}
 }
