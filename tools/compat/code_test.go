@@ -8,12 +8,12 @@ import (
 func TestOnlyAListedBreakWithAReasonIsAccepted(t *testing.T) {
 	for list, want := range map[string]int{
 		"# a comment\n":             2,
-		"docs/ | | a reason":        0,
-		"docs/a.md | x.Y | reason":  1,
-		"docs/a.md | x.Y |":         3, // The line is a problem too.
+		"README.md | | a reason":    0,
+		"README.md | x.Y | reason":  1,
+		"README.md | x.Y |":         3, // The line is a problem too.
 		"examples | x.Y | a reason": 3,
 	} {
-		if got := withoutAccepted([]string{"docs/a.md: undefined: x.Y", "docs/a.md: undefined: x.Z"}, list); len(got) != want {
+		if got := withoutAccepted([]string{"README.md: undefined: x.Y", "README.md: undefined: x.Z"}, list); len(got) != want {
 			t.Errorf("%q: got\n%s\nwant %d problems", list, strings.Join(got, "\n"), want)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"net/rpc"
 	"net/rpc/jsonrpc"
-	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
@@ -38,18 +37,10 @@ type (
 
 var readModes = []client.Freshness{client.Linearizable, client.Lease, client.Stale(0)}
 
-// Serve executes the requests of a [Store] until its input ends.
+// Serve executes the requests of a [Store] until its input ends. The process must then exit, which ends the watch.
 func Serve(c *client.Client, in io.Reader, out io.Writer) error {
-	ctx, cancel := context.WithCancel(context.Background())
 	l := &library{client: c}
-	var endWatch func()
-	l.nextEvent, endWatch = iter.Pull2(c.Watch(ctx, "", 0))
-	defer func() {
-		cancel()
-		l.watching.Lock()
-		defer l.watching.Unlock()
-		endWatch()
-	}()
+	l.nextEvent, _ = iter.Pull2(c.Watch(context.Background(), "", 0))
 	server := rpc.NewServer()
 	if err := server.RegisterName("Library", l); err != nil {
 		return err
@@ -69,10 +60,8 @@ type pipes struct {
 
 // A library serves calls of the client library, and one watch of all keys.
 type library struct {
-	client *client.Client
-
-	watching  sync.Mutex // The functions of iter.Pull2 must not run concurrently.
-	nextEvent func() (client.Event, error, bool)
+	client    *client.Client
+	nextEvent func() (client.Event, error, bool) // A [Store] asks for one event at a time.
 }
 
 // Execute makes one call. Each call of a watch returns its next event.
@@ -91,8 +80,6 @@ func (l *library) Execute(r *request, a *response) (err error) {
 	case "range":
 		a.Page, err = l.client.Range(ctx, client.Range{After: r.Key, Freshness: readModes[r.Mode]})
 	case "watch":
-		l.watching.Lock()
-		defer l.watching.Unlock()
 		a.Event, err, _ = l.nextEvent()
 	}
 	if known, is := errors.AsType[*client.Error](err); is {
