@@ -15,8 +15,8 @@
 //  1. Write the version number, such as 1.2.3, into internal/version/VERSION, and add its section to CHANGELOG.md.
 //     Update the other files that name the version with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Commit.
-//  2. If a format has changed, run internal/checks/released/make for that commit. The script writes the sample files
-//     that the tests keep. Name the commit in docs/internals/formats.md.
+//  2. If a format has changed, create the release's folder in internal/checks/released/testdata, and run the script
+//     make beside it for that commit, which writes the samples. Name the commit in docs/internals/formats.md.
 //  3. Run .ci/run --all, and fix what fails.
 //  4. In adapters/go.mod, require the last commit by its pseudo-version, which needs no tag. Write it as
 //     v0.0.0-TIME-HASH: the commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
@@ -26,7 +26,8 @@
 //     main reports the released version.
 //  7. Make the release the previous release in tools/compat/released.txt, protocol.PreviousRelease,
 //     docs/compatibility.md and docs/operate/upgrade.md. Raise both protocol versions in server/internal/peers, and list
-//     them in docs/internals/formats.md. Then delete the code that served only the release before it.
+//     them in docs/internals/formats.md. Empty tools/compat/breaks.txt, delete the code that served only the release
+//     before, and run "go run ./tools/compat".
 package main
 
 import (

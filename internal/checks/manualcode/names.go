@@ -10,9 +10,6 @@ import (
 	"strings"
 )
 
-// upgradeNotes is the only page whose inline names are not checked, because it has to name what is gone.
-const upgradeNotes = "docs/operate/upgrade-notes.md"
-
 var (
 	inlineCode = regexp.MustCompile("`[^`]+`")
 	dottedName = regexp.MustCompile(`[^\w./-]([A-Za-z]\w*(\.[A-Z]\w*)+)`)
@@ -20,9 +17,6 @@ var (
 
 // checkNames checks the names with a dot in a page's inline code. The package holds the page's own declarations.
 func (c *checker) checkNames(page, prose string, own *types.Package) {
-	if page == upgradeNotes {
-		return
-	}
 	for _, match := range dottedName.FindAllStringSubmatch(strings.Join(inlineCode.FindAllString(prose, -1), ""), -1) {
 		c.Names++
 		parts := strings.Split(match[1], ".")
