@@ -2,7 +2,6 @@ package serve
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,40 +10,29 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 )
 
-func TestPathsAreRelativeToTheSettingsFileUnlessTheyExistInTheWorkingDirectory(t *testing.T) {
-	for name, test := range map[string]struct {
-		files         []string
-		directory, ca string
-		warnings      int
-	}{
-		"a new server":                    {[]string{"etc/ca"}, "etc/data", "etc/ca", 1},
-		"one of 0.6.0":                    {[]string{"ca", "data/identity"}, "data", "ca", 2},
-		"one of 0.6.0 that lost its data": {[]string{"ca"}, "data", "ca", 2},
-		"one of 0.6.0 with another store": {[]string{"etc/ca", "data/identity", "etc/data/identity"}, "data", "etc/ca", 1},
-		"an unrelated directory":          {[]string{"etc/ca", "data/notes", "etc/data/identity"}, "etc/data", "etc/ca", 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Chdir(t.TempDir())
-			for _, file := range test.files {
-				clitest.WriteText(t, file, "")
-			}
-			clitest.WriteText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\n")
-			s := parseServe(t, "--config", "etc/f.yaml", "--certificate", "flag")
-			if s.Directory != filepath.FromSlash(test.directory) || s.CA != filepath.FromSlash(test.ca) || s.Certificate != "flag" || len(s.warnings) != test.warnings {
-				t.Errorf("directory %s, ca %s, certificate %s, warnings %q", s.Directory, s.CA, s.Certificate, s.warnings)
-			}
-		})
+func TestPathsAreRelativeToTheSettingsFileDespiteCopiesInTheWorkingDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, file := range []string{"ca", "access", "data/notes"} {
+		clitest.WriteText(t, file, "")
+	}
+	clitest.WriteText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\noperators: admin\naccess: access\n")
+	s := parseServe(t, "--config", "etc/f.yaml", "--certificate", "flag")
+	got := filepath.ToSlash(strings.Join([]string{s.Directory, s.CA, s.Access, s.Certificate}, " "))
+	if want := "etc/data etc/ca etc/access flag"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestADirectoryThatCannotBeCreatedBesideTheSettingsIsInTheWorkingDirectory(t *testing.T) {
+func TestAServerDoesNotStartWithoutTheDataInItsWorkingDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	clitest.WriteText(t, "etc/f.yaml", "directory: var/data\n")
-	if err := os.Symlink("nowhere", "etc/var"); err != nil { // Permissions would not stop root.
-		t.Skip(err)
-	}
-	if got := parseServe(t, "--config", "etc/f.yaml").Directory; got != "var/data" {
-		t.Errorf("got %s, want var/data", got)
+	clitest.WriteText(t, "data/identity", "")
+	for file, wantRefusal := range map[string]bool{"etc/f.yaml": true, "f.yaml": false} {
+		clitest.WriteText(t, file, "directory: data\n")
+		k, _ := serveParser(t)
+		_, err := k.Parse([]string{"serve", "--config", file})
+		if got := strings.Contains(fmt.Sprint(err), "write the whole path"); got != wantRefusal || !got && err != nil {
+			t.Errorf("%s: got %v, want a refusal: %t", file, err, wantRefusal)
+		}
 	}
 }
 
@@ -58,8 +46,7 @@ func TestTildeAndNullNameFoldersOnlyIfTheseExist(t *testing.T) {
 		warned              bool
 	}{
 		"a new server": {directory: filepath.Join(home, "data")},
-		"one of 0.6.0": {files: []string{"~/data/identity"}, directory: "~/data", warned: true},
-		"one of 0.7.0": {
+		"data of 0.7.0": {
 			files:     []string{"etc/~/data/identity", "etc/null/a.backup"},
 			directory: filepath.FromSlash("etc/~/data"), backupTo: filepath.FromSlash("etc/null"), warned: true,
 		},
@@ -107,18 +94,6 @@ func TestNullDoesNotMakeEveryClientAnOperator(t *testing.T) {
 	file := clitest.WriteSettings(t, "ca: a\ncertificate: b\noperators: null\n")
 	if s := parseServe(t, "--config", file, "--directory", "d"); len(s.Operators) != 1 || len(s.settingWarnings()) != 1 {
 		t.Errorf("got operators %q and warnings %q, want one of each", s.Operators, s.settingWarnings())
-	}
-}
-
-func TestTheRulesBesideTheSettingsWinOverAStrayCopy(t *testing.T) {
-	t.Chdir(t.TempDir())
-	file := clitest.WriteSettings(t, "ca: a\ncertificate: b\noperators: admin\naccess: access.txt\n")
-	want := filepath.Join(filepath.Dir(file), "access.txt")
-	clitest.WriteText(t, want, "")
-	clitest.WriteText(t, "access.txt", "")
-	got := parseServe(t, "--config", file, "--directory", "d")
-	if got.Access != want || len(got.warnings) != 1 {
-		t.Errorf("got %s and the warnings %q, want %s and one warning", got.Access, got.warnings, want)
 	}
 }
 
