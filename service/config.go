@@ -117,8 +117,8 @@ type Config struct {
 	// Operators. See docs/operate/access.md for the format. The service reloads the file when it changes. If Access is
 	// empty, every client may read and write all keys, or send any command or query to Machine.
 	//
-	// Access requires Operators, and makes the service stricter in three ways: a wildcard certificate does not count as
-	// an operator's, a connection is closed when its certificate expires, and a new member must have the same rules.
+	// Access requires Operators, and makes the service stricter in two ways: a connection is closed when its
+	// certificate expires, and a new member must have the same rules.
 	Access string
 	// Origins lists the web origins, such as "https://example.com", whose pages may call the HTTP API from a browser
 	// (CORS). The entry "*" allows all origins. By default, no other origin is allowed.

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"net"
 	"slices"
+	"strings"
 )
 
 // NamesOf returns the names by which rules know a certificate: its common name, and its DNS names.
@@ -25,4 +26,12 @@ func IsOperator(certificate *x509.Certificate, operators []string) bool {
 		return name != "" && slices.Contains(names, name) ||
 			len(certificate.IPAddresses) > 0 && slices.ContainsFunc(certificate.IPAddresses, net.ParseIP(name).Equal)
 	})
+}
+
+// ReliesOnWildcard reports whether a certificate is valid for a host name without containing that name. Such a
+// certificate proves no membership, because applications often have a wildcard for their domain.
+func ReliesOnWildcard(certificate *x509.Certificate, name string) bool {
+	exact := *certificate
+	exact.DNSNames = slices.DeleteFunc(slices.Clone(exact.DNSNames), func(one string) bool { return strings.HasPrefix(one, "*") })
+	return certificate.VerifyHostname(name) == nil && exact.VerifyHostname(name) != nil
 }

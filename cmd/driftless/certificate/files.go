@@ -20,9 +20,8 @@ type Files struct {
 	// Certificate is the path of the certificate to present, and Key that of its private key. If Key is empty, the key
 	// is in the certificate's file.
 	Certificate, Key string
-	// Name is a host name that the other side's certificate must be valid for. A wildcard also matches, so choose a
-	// name that no client's wildcard covers. If Name is empty, any name is accepted. [Reloader.ClientConfig] does not
-	// use Name.
+	// Name is a host name that the other side's certificate must contain. A wildcard does not match. If Name is empty,
+	// any name is accepted. [Reloader.ClientConfig] does not use Name.
 	Name string
 }
 
@@ -165,6 +164,9 @@ func (k *Reloader) verify(s *tls.ConnectionState, usage x509.ExtKeyUsage) error 
 	err := access.Verify(s.PeerCertificates, x509.VerifyOptions{
 		Roots: k.current().trusted, DNSName: k.files.Name, KeyUsages: []x509.ExtKeyUsage{usage},
 	})
+	if err == nil && access.ReliesOnWildcard(s.PeerCertificates[0], k.files.Name) {
+		err = fmt.Errorf("it must contain the name %s itself, and not only a wildcard", k.files.Name)
+	}
 	if err != nil {
 		return fmt.Errorf("the certificate of %s is not accepted: %w", s.PeerCertificates[0].Subject, err)
 	}

@@ -35,41 +35,37 @@ func NewPeerPort(clients, peers InUse) *PeerPort {
 
 // EnforceRules adds the checks for access rules to the TLS settings of both ports, before their first use.
 func (p *PeerPort) EnforceRules(operators []string, forClients, forPeers *tls.Config) {
-	p.hasRules, p.operators, p.peers.renewal.needsExactName = true, operators, true
-	alsoVerify(forClients, func(presented []*x509.Certificate) error {
+	p.hasRules, p.operators = true, operators
+	observe(forClients, func(presented []*x509.Certificate) {
 		if p.acceptsApplication(presented) {
 			p.atClientPort.Store(&presented)
 		}
-		return nil
 	})
 	accepting := p.peers.Reloader.ServerConfig()
 	forPeers.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil }
 	for _, settings := range []*tls.Config{accepting, forPeers} {
-		alsoVerify(settings, func(presented []*x509.Certificate) error {
+		observe(settings, func(presented []*x509.Certificate) {
 			if p.name == "" && p.trustsClientCA(presented[1:]) {
 				p.atPeerPort.Store(&presented)
 			}
-			return p.peers.checkExactName(presented[0])
 		})
 	}
 }
 
-// alsoVerify adds a check to a reloader's TLS settings. The check sees only the chains that the settings have already
-// accepted, which are never empty.
-func alsoVerify(settings *tls.Config, check func(presented []*x509.Certificate) error) {
+// observe shows a function each chain that a reloader's TLS settings have accepted. Such a chain is never empty.
+func observe(settings *tls.Config, see func(presented []*x509.Certificate)) {
 	verify := settings.VerifyConnection
 	settings.VerifyConnection = func(state tls.ConnectionState) error {
 		err := verify(state)
-		if err != nil {
-			return err
+		if err == nil {
+			see(state.PeerCertificates)
 		}
-		return check(state.PeerCertificates)
+		return err
 	}
 }
 
 // AcceptsEveryClient reports whether there is no peer-name, and a CA of the clients is also a CA of the peers or was
-// issued by a CA of the peers. Only this risk may keep a server from starting, because earlier releases start despite
-// all other risks.
+// issued by a CA of the peers.
 func (p *PeerPort) AcceptsEveryClient() bool {
 	if p == nil || p.name != "" {
 		return false
@@ -84,21 +80,19 @@ func (p *PeerPort) Risks() (mistakes, doubts []string) {
 	if p == nil || p.AcceptsEveryClient() {
 		return nil, nil
 	}
-	var risks []string
 	ofServer, _ := p.clients.Reloader.InUse()
 	sharesCA := p.peers.trusts(ofServer, p.intermediates()) || p.trustsClientCA(nil)
 	if seen := p.atPeerPort.Load(); seen != nil {
 		sharesCA = sharesCA || p.trustsClientCA((*seen)[1:])
 	}
-	if sharesCA && p.name == "" {
-		risks = append(risks, fmt.Sprintf("a CA in %s also vouches for certificates of the client port, so an "+
-			"application could pose as a member: set peer-name, or use a CA that signs only peers", p.peers.AuthorityFile))
-	}
-	risks = append(risks, p.peers.wildcardRisks()...)
-	if sharesCA && p.hasRules {
-		mistakes = risks
-	} else {
-		doubts = risks
+	risk := fmt.Sprintf("a CA in %s also vouches for certificates of the client port, so an "+
+		"application could pose as a member: set peer-name, or use a CA that signs only peers", p.peers.AuthorityFile)
+	switch {
+	case !sharesCA || p.name != "":
+	case p.hasRules:
+		mistakes = []string{risk}
+	default:
+		doubts = []string{risk}
 	}
 	if seen := p.atClientPort.Load(); seen != nil && len(mistakes) == 0 && p.acceptsApplication(*seen) {
 		mistakes = append(mistakes, fmt.Sprintf("the peer port would accept the certificate of the application %q, "+
@@ -112,8 +106,7 @@ func (p *PeerPort) Risks() (mistakes, doubts []string) {
 // among the operators, and may use one certificate for both ports.
 func (p *PeerPort) acceptsApplication(presented []*x509.Certificate) bool {
 	return !access.IsOperator(presented[0], p.operators) &&
-		p.peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil &&
-		p.peers.checkExactName(presented[0]) == nil
+		p.peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil
 }
 
 // trustsClientCA reports whether a chain leads from a CA of the clients to a CA of the peers. The chain may use the

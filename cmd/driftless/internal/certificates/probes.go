@@ -37,10 +37,9 @@ type probes struct {
 
 // A probe has the last verdict about a member, and says when to try again.
 type probe struct {
-	verdict   verdict
-	presented *x509.Certificate // presented is the member's certificate, or nil if it is unknown.
-	pause     time.Duration
-	next      time.Time
+	verdict verdict
+	pause   time.Duration
+	next    time.Time
 }
 
 type verdict int
@@ -66,8 +65,7 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 				address = others[i].Address
 			}
 			result := earlier[address]
-			// A certificate that relies on a wildcard is due to be replaced, so its member is probed again.
-			if result.verdict != accepted || c.reliesOnWildcard(result.presented) {
+			if result.verdict != accepted {
 				result = result.repeatIfDue(ctx, c.Reloader.PeerConfig(), address)
 			}
 			known.byAddress[address] = result
@@ -110,32 +108,30 @@ func (p probe) repeatIfDue(ctx context.Context, settings *tls.Config, address st
 	if address == "" || time.Now().Before(p.next) {
 		return p
 	}
-	presented, err := shakeHands(ctx, settings, address)
-	if v := verdictOf(err); v != unanswered {
-		p.verdict, p.presented = v, presented
+	if v := verdictOf(shakeHands(ctx, settings, address)); v != unanswered {
+		p.verdict = v
 	}
 	p.pause = min(max(2*p.pause, CheckInterval/2), probePauseMax)
 	p.next = time.Now().Add(p.pause)
 	return p
 }
 
-// shakeHands returns the other end's certificate, and no error if both ends accept each other. In TLS 1.3 the dialler's
-// handshake ends before the other end has checked its certificate, so a refusal arrives only with the first read.
-func shakeHands(ctx context.Context, settings *tls.Config, address string) (presented *x509.Certificate, err error) {
+// shakeHands returns no error if both ends accept each other. In TLS 1.3 the dialler's handshake ends before the other
+// end has checked its certificate, so a refusal arrives only with the first read.
+func shakeHands(ctx context.Context, settings *tls.Config, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	connection, err := (&tls.Dialer{Config: settings}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer connection.Close() //nolint:errcheck // Nothing was sent.
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 	if secured, is := connection.(*tls.Conn); is {
-		presented = secured.ConnectionState().PeerCertificates[0]
 		_ = secured.CloseWrite() // It fails after a refusal, which the read reports.
 	}
 	_, err = io.Copy(io.Discard, connection)
-	return presented, err
+	return err
 }
 
 func verdictOf(err error) verdict {

@@ -14,10 +14,6 @@ type renewal struct {
 	chain     atomic.Pointer[chain]
 	hasFailed atomic.Bool // The files could not be read at some time.
 	probes    probes
-
-	needsExactName bool // The certificate is for peers, under access rules.
-	foundNames     atomic.Pointer[foundNames]
-	savedNames     []byte // These bytes are in the data directory.
 }
 
 // Open loads the files of a server.

@@ -8,7 +8,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
-	"io"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -16,11 +16,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
-	"github.com/driftless-raft/driftless/internal/checks/released"
-	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -105,28 +100,24 @@ func (s protectedServer) peerPortAccepts(chain []*x509.Certificate) bool {
 
 func (s protectedServer) mistakes() string { return strings.Join(s.review(true).mistakes, "\n") }
 
-func TestAWildcardSatisfiesThePeerNameOnlyWithoutRulesOrIfTheServerReliesOnOne(t *testing.T) {
+func TestAWildcardDoesNotSatisfyThePeerName(t *testing.T) {
 	p := newPKI(t)
 	p.issue("server", "root")
 	p.issue("exact", "root", "peers.apps.svc")
 	p.issue("both", "root", "*.apps.svc", "Peers.Apps.svc")
-	p.issue("wild", "root", "*.apps.svc")
-	p.issue("shop", "root", "*.APPS.svc")
-	for _, row := range []struct {
-		own, rules, presented string
-		want                  bool
-	}{
-		{"exact", withRules, "shop", false},
-		{"both", withRules, "shop", false},
-		{"exact", withRules, "both", true},
-		{"exact", "", "wild", true},
-		{"wild", withRules, "wild", true},
-		{"wild", withRules, "exact", true},
-	} {
-		s := p.load(row.own, oneCA+row.rules)
-		dials := s.config.Server.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: p.chains[row.presented]}) == nil
-		if accepts := s.peerPortAccepts(p.chains[row.presented]); accepts != row.want || dials != row.want {
-			t.Errorf("%+v: got %t when accepting and %t when dialling", row, accepts, dials)
+	p.issue("wild", "root", "*.APPS.svc")
+	for _, rules := range []string{"", withRules} {
+		s := p.load("both", oneCA+rules)
+		for presented, want := range map[string]bool{"exact": true, "both": true, "wild": false} {
+			dials := s.config.Server.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: p.chains[presented]}) == nil
+			if accepts := s.peerPortAccepts(p.chains[presented]); accepts != want || dials != want {
+				t.Errorf("%s%s: got %t when accepting and %t when dialling, want %t", presented, rules, accepts, dials, want)
+			}
+		}
+		wild := parseServe(t, strings.Fields("--directory=d --certificate=server.pem --peer-certificate=wild.pem "+oneCA+rules)...)
+		const want = "issue every peer-certificate with the name peers.apps.svc itself"
+		if _, err := wild.configuration(slog.New(slog.DiscardHandler)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("a server with a wildcard%s: got %v, want %q", rules, err, want)
 		}
 	}
 }
@@ -138,11 +129,9 @@ func TestAServerWarnsIfItsFilesLetApplicationsPoseAsMembers(t *testing.T) {
 		"peer-ca is below ca":    {"root", "issuing", "issuing", "issuing", "a", withRules, "set peer-name"},
 		"ca is far below":        {"issuing", "issuing", "root", "root", "a", withRules, "set peer-name"},
 		"only a peer shows that": {"issuing", "other", "root", "issuing", "a", withRules, "set peer-name"},
-		"a wildcard":             {"root", "root", "root", "root", "*.apps.svc", withRules + named, "only by a wildcard"},
 		"no rules to bypass":     {"root", "issuing", "issuing", "issuing", "a", "", ""},
 		"a CA for peers alone":   {"root", "issuing", "sibling", "sibling", "a", withRules, ""},
 		"a peer-name":            {"root", "issuing", "issuing", "issuing", "peers.apps.svc", withRules + named, ""},
-		"a wildcard of its CA":   {"root", "root", "other", "other", "*.apps.svc", withRules + named, ""},
 	} {
 		p.issue("server", row.serverBy)
 		p.issue("peer", row.peerBy, row.host)
@@ -183,108 +172,5 @@ func TestAServerWarnsOnceAChainAtThePeerPortLinksTheCAs(t *testing.T) {
 	s.peerPortAccepts(slices.Concat(p.chains["shop"], p.chains["middle"]))
 	if after := s.mistakes(); before != "" || !strings.Contains(after, "set peer-name") {
 		t.Errorf("got %q after a peer and %q after an application, want only the second warning", before, after)
-	}
-}
-
-// newWildcardPKI returns the certificates of members with and without the exact peer-name, and of an application.
-func newWildcardPKI(t *testing.T) *pki {
-	t.Helper()
-	p := newPKI(t)
-	p.issue("server", "root")
-	p.issue("exact", "root", "peers.apps.svc")
-	p.issue("member", "root", "*.apps.svc")
-	p.issue("shop", "root", "*.apps.svc")
-	return p
-}
-
-// restartAndProbe starts a server with the exact name in the working directory. It lets the server probe members 2, 3
-// and so on, at whose addresses the given certificates are presented. An empty name stands for a member that is down.
-func (p *pki) restartAndProbe(presented ...string) protectedServer {
-	p.t.Helper()
-	return p.restartAndProbeWith(oneCA, presented...)
-}
-
-// restartAndProbeWith is restartAndProbe with other flags for the CAs and the peer-name.
-func (p *pki) restartAndProbeWith(flags string, presented ...string) protectedServer {
-	p.t.Helper()
-	others := make([]server.MemberStatus, len(presented))
-	for i, name := range presented {
-		others[i].ID = raft.ID(i + 2)
-		if name == "" {
-			continue
-		}
-		listener, err := tls.Listen("tcp", "127.0.0.1:0", p.load(name, flags+withRules).config.Server.TLS)
-		if err != nil {
-			p.t.Fatal(err)
-		}
-		p.t.Cleanup(func() { _ = listener.Close() })
-		go func() {
-			probe, err := listener.Accept()
-			if err == nil {
-				_, _ = io.Copy(io.Discard, probe)
-				_ = probe.Close()
-			}
-		}()
-		others[i].Address = listener.Addr().String()
-	}
-	s, directory := p.load("exact", flags+withRules), datadir.At(environment.Environment{}, ".")
-	s.certificates.RecallNames(directory)
-	s.certificates.RefusedMembers(p.t.Context(), others)
-	s.certificates.LearnNames(directory, others, true)
-	return s
-}
-
-func TestAServerWithTheExactNameAcceptsOnlyTheWildcardsOfItsMembersAndWarns(t *testing.T) {
-	p := newWildcardPKI(t)
-	s := p.restartAndProbe("member")
-	member, shop := s.peerPortAccepts(p.chains["member"]), s.peerPortAccepts(p.chains["shop"])
-	if got := s.mistakes(); !member || shop || !strings.Contains(got, "server 2") {
-		t.Errorf("got member %t, application %t and %q, want true, false and a warning of server 2", member, shop, got)
-	}
-}
-
-func TestWhatAServerHasFoundAtItsMembersDecidesAboutWildcardsAfterARestart(t *testing.T) {
-	for name, row := range map[string]struct {
-		before, after []string
-		presented     string
-		want          bool
-	}{
-		"an application at a stopped member's address": {[]string{"exact", "exact"}, []string{"exact", "shop"}, "shop", false},
-		"an application at a new member's address":     {[]string{"exact"}, []string{"exact", "shop"}, "shop", false},
-		"a member that has moved":                      {[]string{"member", "exact"}, []string{"", ""}, "member", true},
-		"a member that was down":                       {[]string{"exact", ""}, []string{"exact", "member"}, "member", true},
-		"a second member":                              {nil, []string{"member"}, "member", true},
-		"a replaced certificate":                       {[]string{"member", ""}, []string{"exact", ""}, "member", false},
-		"a removed member":                             {[]string{"", "member"}, []string{""}, "member", false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := newWildcardPKI(t)
-			p.restartAndProbe(row.before...)
-			if got := p.restartAndProbe(row.after...).peerPortAccepts(p.chains[row.presented]); got != row.want {
-				t.Errorf("got accepted: %t, want %t", got, row.want)
-			}
-		})
-	}
-}
-
-func TestOnlyAnotherPeerNameLetsAServerAcceptItsMembersWildcardsAgain(t *testing.T) {
-	for name, want := range map[string]bool{"raft.apps.svc": true, "PEERS.apps.svc.": false} {
-		t.Run(name, func(t *testing.T) {
-			p := newWildcardPKI(t)
-			p.issue("exact", "root", "peers.apps.svc", "raft.apps.svc")
-			p.restartAndProbe("exact")
-			s := p.restartAndProbeWith("--ca=root.crt --peer-ca=root.crt --peer-name="+name, "member")
-			if got := s.peerPortAccepts(p.chains["member"]); got != want {
-				t.Errorf("got accepted: %t, want %t", got, want)
-			}
-		})
-	}
-}
-
-func TestARecordOfExactNamesThatLacksThePeerNameStillRefusesWildcards(t *testing.T) {
-	p := newWildcardPKI(t)
-	clitest.WriteText(t, datadir.PeerNames, string(released.Read(t, "0.13.0/peer-names-exact")))
-	if p.restartAndProbe("shop").peerPortAccepts(p.chains["shop"]) {
-		t.Error("got the wildcard accepted, want it refused")
 	}
 }

@@ -113,7 +113,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	defer end(nil)
 	go c.certificates.ReportProblems(ctx, problemsOf(running))
 	directory := datadir.At(environment.Of(&configuration.Server), c.Directory)
-	go c.keepReviewing(ctx, running, directory)
+	go c.keepReviewing(ctx, running)
 	c.rememberRules(directory)
 	go c.reportLostRules(ctx, directory, problemsOf(running))
 	go func() { end(running.Wait()) }()
