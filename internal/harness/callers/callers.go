@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,6 +72,12 @@ type Group struct {
 // compare-and-swaps to the store, one at a time, until [Group.End] is called. Work uses random only to seed the
 // callers.
 func Work(store Store, callers int, random *rand.Rand) *Group {
+	return WorkAtRate(store, callers, 0, random)
+}
+
+// WorkAtRate is like [Work], but the callers together send at most about rate writes per second, and as many reads. A
+// rate of 0 sets no limit.
+func WorkAtRate(store Store, callers, rate int, random *rand.Rand) *Group {
 	g := &Group{
 		store: store, histories: map[string][]linearizability.KeyOperation{},
 		unknownOfKey: map[string]int{}, changes: map[uint64]int{}, told: time.Now(),
@@ -80,29 +87,45 @@ func Work(store Store, callers int, random *rand.Rand) *Group {
 	for caller := range callers {
 		own := rand.New(rand.NewPCG(random.Uint64(), 0))
 		g.tasks.Go(func() {
-			for ctx.Err() == nil {
+			for pace(ctx, callers, rate, own) {
+				kind := linearizability.KeyKind(own.IntN(4))
+				if rate > 0 && own.IntN(3) == 0 { // This raises the share of reads from a quarter to a half.
+					kind = linearizability.Get
+				}
 				key := fmt.Sprintf("%d/%d", g.round.Load(), caller/callersOfKey)
 				// Some operations get a short timeout, so that their outcome is often unknown.
 				limit := timeout
 				if own.IntN(50) == 0 {
 					limit = time.Duration(1+own.IntN(300)) * time.Millisecond
 				}
-				g.operate(caller, key, limit, own)
+				g.operate(caller, kind, key, limit, own)
 			}
 		})
 	}
 	return g
 }
 
+// pace waits until a caller's next operation is due, and reports whether the group still runs.
+func pace(ctx context.Context, callers, rate int, random *rand.Rand) bool {
+	if rate > 0 {
+		mean := time.Duration(callers) * time.Second / time.Duration(2*rate)
+		select {
+		case <-time.After(mean/2 + time.Duration(random.Int64N(int64(mean)))):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
 // Turn makes all callers move on to new keys, so that no key's history grows too long to check. The group also does
 // this by itself when a history gets long.
 func (g *Group) Turn() { g.round.Add(1) }
 
-// operate carries out a random operation on a key, and records it.
-func (g *Group) operate(caller int, key string, limit time.Duration, random *rand.Rand) {
+// operate carries out an operation on a key, and records it.
+func (g *Group) operate(caller int, kind linearizability.KeyKind, key string, limit time.Duration, random *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	in := linearizability.KeyInput{Kind: linearizability.KeyKind(random.IntN(4)), Value: fmt.Sprint(random.Uint64())}
+	in := linearizability.KeyInput{Kind: kind, Value: fmt.Sprint(random.Uint64())}
 	if in.Kind == linearizability.Swap {
 		if item, _, err := g.store.Get(ctx, key, client.Stale(0)); err == nil {
 			in.Expected = item.Revision
@@ -257,7 +280,8 @@ func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) err
 		case linearizability.Undecided:
 			undecided = fmt.Errorf("no verdict: the %d operations on the key %s have too many orders to check", len(history), key)
 		case linearizability.Violated:
-			return verdict.FindingError(fmt.Sprintf("lost: %d operations on the key %s, with a read at the end: %+v", len(history), key, report))
+			return verdict.FindingError(fmt.Sprintf("%s: %d operations on the key %s, with a read at the end: %+v",
+				violationOf(history), len(history), key, report))
 		}
 	}
 	for revision, count := range g.changes {
@@ -281,4 +305,17 @@ func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) err
 		return undecided
 	}
 	return verdict.FindingError(fmt.Sprintf("%s: %d changes were acknowledged and %d may have been made, and the store has had %d", kind, told, perhaps, made))
+}
+
+// violationOf names what is wrong with a history that is not linearizable. If the writes and the read at the end are
+// linearizable by themselves, then the store has kept every write, and only a read was wrong.
+func violationOf(history []linearizability.KeyOperation) string {
+	last := len(history) - 1
+	writes := slices.DeleteFunc(slices.Clone(history[:last]), func(o linearizability.KeyOperation) bool {
+		return o.Input.Kind == linearizability.Get
+	})
+	if linearizability.Check(&linearizability.Key, append(writes, history[last])).Verdict == linearizability.Violated {
+		return "lost"
+	}
+	return "stale"
 }
