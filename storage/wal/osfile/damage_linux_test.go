@@ -1,9 +1,8 @@
-//go:build linux
-
-package main
+package osfile_test
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,7 +27,7 @@ var smallLog = wal.Options{SegmentBytes: 64 << 10, BlockBytes: 512}
 func newStore(t *testing.T) *store {
 	t.Helper()
 	s := &store{directory: t.TempDir()}
-	if memory, err := os.MkdirTemp("/dev/shm", "faults"); err == nil { // thousands of syncs follow
+	if memory, err := os.MkdirTemp("/dev/shm", "damage"); err == nil { // thousands of syncs follow
 		t.Cleanup(func() { _ = os.RemoveAll(memory) })
 		s.directory = memory
 	}
@@ -116,9 +115,11 @@ func (s *store) outcome(content []byte) (string, error) {
 	return result, nil
 }
 
+var everyByte = flag.Bool("every-byte", false, "damage a log at each of its bytes in turn, instead of a sample")
+
 // step is how far apart the damaged bytes are: 1 is all of them.
 func step() int {
-	if *faults == "all" {
+	if *everyByte {
 		return 1
 	}
 	return 37
