@@ -57,6 +57,18 @@ func TestAnInterruptedSoakReportsAndLeavesNothingBehind(t *testing.T) {
 	}
 }
 
+func TestNoAcknowledgedWriteIsLostUnderFaults(t *testing.T) {
+	slow.Test(t)
+	if testing.Short() {
+		t.Skip("it takes real time")
+	}
+	const steps = "kill,failover,replace,remove_dead,restore,corrupt,rollback_lagging" // These need no tool and no privilege.
+	code, report, _ := runSoak(t, "not completed", "--complete", "--for", "1s", "--rate", "1000", "--only", steps)
+	if code != 0 || report.Writes == 0 || report.Replayed == 0 || report.Failovers == nil {
+		t.Errorf("got the exit code %d and %+v, want 0 with checked writes, replayed inputs and a measured failover", code, report)
+	}
+}
+
 func TestASoakTellsAFaultyServerFromAProgramThatCannotRun(t *testing.T) {
 	for script, want := range map[string]struct {
 		code    int
@@ -93,5 +105,6 @@ func TestASoakRefusesBadUsage(t *testing.T) {
 	checkUsageError(t, "soak --for 0s", "must be positive")
 	checkUsageError(t, "soak --for 5s", "less than --for")
 	checkUsageError(t, "soak --rate 0", "from 1 to 10,000")
+	checkUsageError(t, "soak --servers 2", "from 3 to 7")
 	checkUsageError(t, "soak --only reboot", "choose from rolling_restart")
 }

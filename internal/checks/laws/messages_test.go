@@ -10,7 +10,7 @@ import (
 var (
 	firstCell = regexp.MustCompile(`(?m)^\|[^|\n]*`)
 	// notShipped matches the code that may quote a message in order to expect it.
-	notShipped = regexp.MustCompile(`_test\.go$|^(tools|sim|contract|service/faults|internal/(checks|harness))/|` +
+	notShipped = regexp.MustCompile(`_test\.go$|^(tools|sim|contract|internal/(checks|harness))/|` +
 		`^embedded/(boards|emulator|lockstep)/`)
 	// notInMessages matches comments, and the plus sign between two parts of a string.
 	notInMessages = regexp.MustCompile(`(?m)(^|\s)// .*|"\s*\+\s*"`)

@@ -14,6 +14,12 @@ type Ports struct{ Client, Peer, Admin int }
 // Addresses are where a server listens.
 type Addresses struct{ ClientAddress, PeerAddress, AdminAddress string }
 
+// Host returns the host that the addresses share.
+func (a Addresses) Host() string {
+	host, _, _ := net.SplitHostPort(a.ClientAddress) // This package has made the address.
+	return host
+}
+
 // Subnets are assigned in sequence, since random subnets would collide among hundreds of clusters.
 var (
 	firstSubnet = rand.Uint32N(250 * 250)

@@ -27,7 +27,7 @@ func Status(ctx context.Context, c *client.Client, address string) (*api.StatusR
 // leader and have all committed entries. It returns the leader's status. Other
 // members may be down.
 func Leader(ctx context.Context, c *client.Client, addresses []string) (leader *api.StatusResponse, err error) {
-	err = Until(ctx, "the servers did not agree on a leader although no fault is active", func(ctx context.Context) bool {
+	err = Until(ctx, "stuck: the servers did not agree on a leader although no fault is active", func(ctx context.Context) bool {
 		at, term, commit, asked := "", uint64(0), uint64(0), map[uint32]bool{}
 		for _, address := range addresses {
 			s, err := Status(ctx, c, address)

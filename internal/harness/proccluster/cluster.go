@@ -1,12 +1,12 @@
-// Package proccluster runs a cluster of real servers as processes of this machine. It has what the fault test, the
-// soak test and the compatibility check do to servers. They decide what a server runs, when things happen to it, and
-// what must hold afterwards.
+// Package proccluster runs a cluster of real servers as processes of this machine. It has what the soak test and the
+// compatibility check do to servers. They decide what a server runs, when things happen to it, and what must hold
+// afterwards.
 //
 // Its invariants are:
 //   - A server has at most one process at a time. Its addresses, directory and log file outlast its processes.
 //   - No process outlives the cluster. If this program dies, the standard input of its servers closes, and on Linux
 //     they are killed.
-//   - Only a disk that this package has mounted is ever filled.
+//   - Only a disk that this package has mounted is ever filled, and only a network that it has created is ever changed.
 //   - What a server does wrong is a [verdict.FindingError]. What this machine can't do is another error.
 //
 // A process that has ended by itself stays its server's until [Server.Kill]. That tells a crash from a fault that was
@@ -32,8 +32,8 @@ import (
 type Config struct {
 	Folder string // receives the servers' directories and log files
 	Ports  Ports  // Ports are used by each server. If they are zero, give each server [Cluster.FreeAddresses].
-	// Logs receives the lines of all servers, which [Server.Start] and [Server.Await] need. A long run leaves it nil,
-	// since the lines stay in memory.
+	// Logs receives the lines of all servers, which [Server.Start] and [Server.Await] need. The lines stay in memory
+	// until [Logs.Clear].
 	Logs *Logs
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // MountDisk mounts a small disk, in memory, at a path, and gives the server a directory on it. The caller should have
-// called [EnterMountNamespace].
+// called [EnterNamespaces].
 func (s *Server) MountDisk(path string, bytes int) error {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err

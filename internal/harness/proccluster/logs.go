@@ -48,6 +48,13 @@ func (l *Logs) read(server int, log io.Reader, keep io.Writer) {
 	}
 }
 
+// Clear forgets all lines, which bounds the memory of a long run. Nobody may be waiting for a line meanwhile.
+func (l *Logs) Clear() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.lines = nil
+}
+
 // Length is how many lines there are so far.
 func (l *Logs) Length() int {
 	l.mutex.Lock()

@@ -94,15 +94,3 @@ func (o *Operator) Cluster(ctx context.Context, words ...string) (out []byte, er
 	})
 	return out, cmp.Or(stuck, err)
 }
-
-// Replace wipes a server, has it started again, and lets it replace the member that it was.
-func (o *Operator) Replace(ctx context.Context, s *Server, start func(context.Context) error) error {
-	if err := s.Wipe(); err != nil {
-		return err
-	}
-	if err := start(ctx); err != nil {
-		return err
-	}
-	_, err := o.Cluster(ctx, "replace", s.Argument())
-	return err
-}

@@ -24,7 +24,6 @@ type Server struct {
 	smallDisk string // smallDisk is the mount point of the server's small disk, or empty.
 
 	command *exec.Cmd
-	input   io.Writer
 	gone    chan struct{} // closed when the process has ended; nil: the server is meant to be down
 }
 
@@ -40,12 +39,12 @@ func (s *Server) Launch(command *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	input, log, err := startWithPipes(command)
+	log, err := startWithPipes(command)
 	if err != nil {
 		return errors.Join(err, file.Close())
 	}
 	gone := make(chan struct{})
-	s.command, s.input, s.gone = command, input, gone
+	s.command, s.gone = command, gone
 	go func() {
 		defer close(gone)
 		if s.logs != nil {
@@ -60,15 +59,16 @@ func (s *Server) Launch(command *exec.Cmd) error {
 	return nil
 }
 
-func startWithPipes(command *exec.Cmd) (input io.Writer, log io.Reader, err error) {
-	if input, err = command.StdinPipe(); err != nil {
-		return nil, nil, err
+// startWithPipes starts a command whose standard input stays open until the command or this process ends.
+func startWithPipes(command *exec.Cmd) (log io.Reader, err error) {
+	if _, err = command.StdinPipe(); err != nil {
+		return nil, err
 	}
 	if log, err = command.StderrPipe(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	endWithParent(command)
-	return input, log, command.Start()
+	return log, command.Start()
 }
 
 // Start launches the server's process, and waits until it logs the message that it is ready.
@@ -98,9 +98,6 @@ func (s *Server) Exited() <-chan struct{} { return s.gone }
 
 // ProcessID returns the ID of the server's latest process.
 func (s *Server) ProcessID() int { return s.command.Process.Pid }
-
-// Write writes to the process's standard input.
-func (s *Server) Write(text []byte) (int, error) { return s.input.Write(text) }
 
 // CheckRunning returns a finding if the process has ended by itself.
 func (s *Server) CheckRunning() error {

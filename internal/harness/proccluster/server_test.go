@@ -99,3 +99,11 @@ func TestOnlyADiskOfTheRunIsFilled(t *testing.T) {
 		t.Errorf("got %v, want %q in it", err, want)
 	}
 }
+
+func TestNoNetworkIsCreatedInANamespaceThatIsInUse(t *testing.T) {
+	t.Setenv("PATH", "") // Without the guard there is no tool to change the network either.
+	t.Setenv(isolatedVariable, "1")
+	if _, err := NewNetwork(t.TempDir(), 1); !errors.Is(err, errNoNetwork) {
+		t.Errorf("got %v, want %v", err, errNoNetwork)
+	}
+}

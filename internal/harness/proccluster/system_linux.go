@@ -10,12 +10,11 @@ import (
 	"syscall"
 )
 
-// isolatedVariable is in the environment of a process that has a mount namespace of its own.
-const isolatedVariable = "DRIFTLESS_SOAK_ISOLATED"
-
-// EnterMountNamespace restarts this program in a mount namespace of its own, so that its small disks vanish with it,
-// however it ends. It returns nil in the restarted program, and otherwise why there can be no such namespace.
-func EnterMountNamespace(program string) error {
+// EnterNamespaces restarts this program in a mount namespace of its own, so that its small disks vanish with it,
+// however it ends. If possible, the program also gets an empty network namespace, and must then call [NewNetwork]
+// before it uses any socket. EnterNamespaces returns nil in the restarted program, and otherwise why there can be no
+// mount namespace.
+func EnterNamespaces(program string) error {
 	if os.Getenv(isolatedVariable) != "" {
 		return nil
 	}
@@ -24,20 +23,16 @@ func EnterMountNamespace(program string) error {
 		return fmt.Errorf("it needs unshare, of util-linux: %w", err)
 	}
 	for _, flags := range [][]string{{"--mount"}, {"--mount", "--map-root-user"}} {
-		if err = tryUnshare(flags...); err == nil {
-			words := slices.Concat([]string{"unshare"}, flags, []string{program}, os.Args[1:])
-			return syscall.Exec(unshare, words, append(os.Environ(), isolatedVariable+"=1"))
+		if err = run("unshare", append(flags, "true")...); err != nil {
+			continue
 		}
+		if run("unshare", slices.Concat(flags, []string{"--net", "ip"}, loopbackUp)...) == nil {
+			flags = append(flags, "--net")
+		}
+		words := slices.Concat([]string{"unshare"}, flags, []string{program}, os.Args[1:])
+		return syscall.Exec(unshare, words, append(os.Environ(), isolatedVariable+"=1"))
 	}
 	return err
-}
-
-// tryUnshare returns why this process can't create namespaces, or nil.
-func tryUnshare(flags ...string) error {
-	if out, err := exec.Command("unshare", append(flags, "true")...).CombinedOutput(); err != nil {
-		return fmt.Errorf("'unshare %s' fails: %w: %s", strings.Join(flags, " "), err, strings.TrimSpace(string(out)))
-	}
-	return nil
 }
 
 func mount(path string, bytes int) error {

@@ -9,8 +9,8 @@ import (
 
 var errNotLinux = errors.New("it needs Linux")
 
-// EnterMountNamespace returns why this program can have no mount namespace.
-func EnterMountNamespace(string) error { return errNotLinux }
+// EnterNamespaces returns why this program can have no mount namespace.
+func EnterNamespaces(string) error { return errNotLinux }
 
 // CheckClocks returns why a server can't get clocks of its own.
 func CheckClocks() error { return errNotLinux }

@@ -1,91 +1,56 @@
 package soak
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// backUp takes a backup, and checks that it has all that was acknowledged before.
-func (r *run) backUp(ctx context.Context) (file string, err error) {
-	file, floor := r.path("backup"), r.clients.oldestAllowed()
-	if err := os.RemoveAll(file); err != nil {
-		return "", err
-	}
-	if err := r.cluster(ctx, "backup", file); err != nil {
-		return "", err
-	}
+// backUp takes a backup while clients work, checks that it has all that was acknowledged before, and returns its contents.
+func (r *run) backUp(file string) *contents {
+	before := r.read()
+	r.must(os.RemoveAll(file))
+	r.cluster("backup", file)
+	held, err := checkBackup(file, before, r.clients.epoch.ledger)
+	r.must(err)
+	return held
+}
+
+// checkBackup returns the contents of a backup, which must follow from earlier contents of the store.
+func checkBackup(file string, earlier *contents, since *ledger) (*contents, error) {
 	saved, err := os.ReadFile(file)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	return file, r.clients.checkBackup(&floor, saved)
-}
-
-func (l *expectedValues) checkBackup(floor *versions, saved []byte) error {
 	loaded := kv.New(1)
 	if damage := loaded.Load(saved); damage != statemachine.Intact {
-		return finding("lost: a backup can't be read: %v", damage)
+		return nil, finding("lost: a backup can't be read: %v", damage)
 	}
-	var items []client.Item
-	for key := range keys {
-		if item, found := loaded.View().Get(keyName(key)); found {
-			items = append(items, client.Item{Key: keyName(key), Value: item.Value})
-		}
-	}
-	_, _, err := l.checkAll("a backup", floor, items)
-	return err
+	held := contentsOfView(loaded.View())
+	return held, held.checkFollows("a backup", earlier, since)
 }
 
-// checkScheduled returns an error unless some backup in the folder has, for every key, at least the version in floor.
-func (l *expectedValues) checkScheduled(floor *versions, folder string) error {
+// checkScheduled returns an error unless some backup in the folder follows from earlier contents of the store.
+func checkScheduled(folder string, earlier *contents, since *ledger) error {
 	files, err := os.ReadDir(folder)
 	for _, file := range files {
 		if !strings.HasSuffix(file.Name(), ".backup") {
 			continue
 		}
-		var saved []byte
-		if saved, err = os.ReadFile(filepath.Join(folder, file.Name())); err == nil {
-			err = l.checkBackup(floor, saved)
-		}
-		if err == nil {
+		if _, err = checkBackup(filepath.Join(folder, file.Name()), earlier, since); err == nil {
 			return nil
 		}
 	}
 	return errors.Join(fmt.Errorf("%s has no recent scheduled backup", folder), err)
 }
 
-// checkBackups checks a scheduled backup and a new backup. The scheduled backup only has to be newer than the previous
-// run of this step, so that the step seldom has to wait for it.
-func (r *run) checkBackups(ctx context.Context, _ *node) error {
-	if err := r.retry(ctx, func() error { return r.clients.checkScheduled(&r.backedUp, r.path("backups")) }); err != nil {
-		return err
-	}
-	r.backedUp = r.clients.oldestAllowed()
-	_, err := r.backUp(ctx)
-	return err
-}
-
-// restore takes a backup, wipes all servers and restores the backup. It pauses the writers, since their writes after
-// the backup would be lost by design. Readers and watchers continue.
-func (r *run) restore(ctx context.Context, _ *node) error {
-	return r.clients.withWritersPaused(ctx, func() error {
-		file, err := r.backUp(ctx)
-		for _, n := range r.nodes {
-			if err == nil {
-				err = errors.Join(n.CheckRunning(), n.Wipe())
-			}
-		}
-		if err != nil {
-			return err
-		}
-		return r.create(ctx, "restore", file)
-	})
+// checkBackups checks a new backup, and a scheduled backup that is newer than the last checkpoint.
+func (r *run) checkBackups(*node) {
+	r.backUp(r.path("backup"))
+	r.retry(func() error { return checkScheduled(r.path("backups"), r.clients.checked, r.clients.epoch.ledger) })
 }

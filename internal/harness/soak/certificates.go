@@ -12,12 +12,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// serverFile returns a file that `driftless certificates` has made for the servers, which share one host.
+// serverFile returns a file that `driftless certificates` has made for the servers, which share one certificate.
 func (r *run) serverFile(name string) string {
-	return filepath.Join(r.path("certificates"), "servers", r.processes.Host(1), name+".pem")
+	return filepath.Join(r.path("certificates"), "servers", r.hosts[0], name+".pem")
 }
 
-// clientContext returns the present addresses, with the files for clients.
+// clientContext returns the present addresses of all nodes, with the files for clients.
 func (r *run) clientContext() *contexts.Context {
 	folder := filepath.Join(r.path("certificates"), "clients", "operator")
 	return &contexts.Context{
@@ -28,31 +28,22 @@ func (r *run) clientContext() *contexts.Context {
 }
 
 // issue runs `driftless certificates`, which an older program may lack.
-func (r *run) issue(ctx context.Context, flags ...string) error {
-	words := append([]string{"certificates", "--dir", r.path("certificates")}, flags...)
-	_, err := r.newOperator(r.Program).Run(ctx, words...)
-	return err
+func (r *run) issue(flags ...string) {
+	_, err := r.newOperator(r.Program).Run(r.ctx, append([]string{"certificates", "--dir", r.path("certificates")}, flags...)...)
+	r.must(err)
 }
 
 // renew renews all certificates, and checks that each server presents its new one.
-func (r *run) renew(ctx context.Context, _ *node) error {
-	if err := r.issue(ctx, "--renew"); err != nil {
-		return err
-	}
+func (r *run) renew(*node) {
+	r.issue("--renew")
 	renewed, err := tls.LoadX509KeyPair(r.serverFile("server"), r.serverFile("server"))
-	if err != nil {
-		return err
-	}
+	r.must(err)
 	security, err := r.clientContext().TLS()
-	if err != nil {
-		return err
+	r.must(err)
+	for _, n := range r.members {
+		r.retry(func() error { return checkPresents(r.ctx, n.ClientAddress, security, renewed.Certificate[0]) })
 	}
-	for _, n := range r.nodes {
-		if err := r.retry(ctx, func() error { return checkPresents(ctx, n.ClientAddress, security, renewed.Certificate[0]) }); err != nil {
-			return err
-		}
-	}
-	return r.connect(ctx)
+	r.connect()
 }
 
 // checkPresents returns an error unless a server presents a certificate to a new connection.

@@ -70,11 +70,13 @@ func (l *processSamples) add(s sample) {
 	l.lows[at], l.taken, l.length = l.lows[at].lower(s), l.taken+1, time.Since(l.began)
 }
 
+func (l *processSamples) canBeJudged() bool { return l.length >= shortestLife && l.taken >= samplesMin }
+
 // judge returns the use of each resource, or nothing if the process ran too briefly. It uses the lowest value in each
 // quarter, to ignore what a server holds only for a moment. A finding takes two rises in a row after the first quarter,
 // since a buffer that is allocated once is not a leak.
 func (l *processSamples) judge() (all []Growth, err error) {
-	if l.length < shortestLife || l.taken < samplesMin {
+	if !l.canBeJudged() {
 		return nil, nil
 	}
 	var growing []string
@@ -115,21 +117,17 @@ func (r *run) judgeGrowth() error {
 }
 
 // measure takes a sample of each server. Two things grow by design up to a limit, and must not look like leaks: the log is cut
-// at least once in each quarter of a life, and the cache of recent entries is filled when server 1 begins its long life.
-func (r *run) measure(ctx context.Context) error {
+// at least once in each quarter of a life, and the cache of recent entries is filled when the first member begins its long life.
+func (r *run) measure() {
 	for ; !r.early && r.cached < cacheBytes; r.cached += ballastBytes {
-		if err := r.retry(ctx, func() error { return r.writeBallast(ctx) }); err != nil {
-			return err
-		}
+		r.retry(r.writeBallast)
 	}
 	if r.samples++; r.samples%(samplesMin/4) == 0 {
-		if err := r.cluster(ctx, "snapshot"); err != nil {
-			return err
-		}
+		r.cluster("snapshot")
 	}
-	for _, n := range r.nodes {
-		err := r.retry(ctx, func() error {
-			ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
+	for _, n := range r.members {
+		r.retry(func() error {
+			ctx, cancel := context.WithTimeout(r.ctx, proccluster.Timeout)
 			defer cancel()
 			s, err := n.measure(ctx)
 			if err == nil {
@@ -137,14 +135,10 @@ func (r *run) measure(ctx context.Context) error {
 			}
 			return err
 		})
-		if err != nil {
-			return err
-		}
 		if n.life.length > r.longest.length {
 			r.longest = n.life
 		}
 	}
-	return nil
 }
 
 // measure takes a sample of a server, after a garbage collection. It keeps the latest profiles, which show what has grown.

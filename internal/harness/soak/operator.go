@@ -1,11 +1,11 @@
 package soak
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strconv"
 
-	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
@@ -15,7 +15,7 @@ func (r *run) newOperator(program string) *proccluster.Operator {
 		Program:      program,
 		Home:         r.processes.Folder,
 		Environment:  r.Environment,
-		CommandTime:  3 * proccluster.Timeout,
+		CommandTime:  3 * proccluster.Timeout / 2,
 		ClusterFlags: []string{"--timeout", proccluster.Timeout.String()},
 		Watched:      r.processes.Servers,
 		Failed:       func(subcommand string) { r.clients.count("cluster " + subcommand) },
@@ -23,20 +23,29 @@ func (r *run) newOperator(program string) *proccluster.Operator {
 }
 
 // retry repeats an attempt until it succeeds, as long as no server has crashed.
-func (r *run) retry(ctx context.Context, attempt func() error) error {
-	return proccluster.Retry(ctx, r.processes.Servers, attempt)
+func (r *run) retry(attempt func() error) {
+	r.must(proccluster.Retry(r.ctx, r.processes.Servers, attempt))
 }
 
-// cluster runs a subcommand of `driftless cluster` until it succeeds.
-func (r *run) cluster(ctx context.Context, words ...string) error {
-	_, err := r.operator.Cluster(ctx, words...)
+// cluster runs a subcommand of `driftless cluster` until it succeeds, and returns its output.
+func (r *run) cluster(words ...string) []byte {
+	out, err := r.operator.Cluster(r.ctx, words...)
+	r.must(err)
+	return out
+}
+
+// tryCluster runs a subcommand of `driftless cluster` once, and returns its error if it is refused.
+func (r *run) tryCluster(words ...string) error {
+	_, err := r.operator.Run(r.ctx, append([]string{"cluster"}, words...)...)
+	if !proccluster.IsRefusal(err) {
+		r.must(err)
+	}
 	return err
 }
 
 // A status is the output of `cluster status`.
 type status struct {
 	Leader  int
-	Release int
 	Settled bool
 	Servers []struct {
 		ID          int
@@ -46,84 +55,69 @@ type status struct {
 	}
 }
 
-// checkHealthy returns an error unless three voters answer, have a leader and equal data, and have applied an index.
-func (s *status) checkHealthy(index uint64) error {
+func (r *run) status() *status {
+	s := &status{}
+	r.must(json.Unmarshal(r.cluster("status", "--json"), s))
+	return s
+}
+
+// checkHealthy returns an error unless the members are so many voters that answer, have a leader and equal data, and
+// have applied an index.
+func (s *status) checkHealthy(voters int, index uint64) error {
 	healthy := 0
 	for _, one := range s.Servers {
 		if one.Role != "" && one.Part == "voter" && one.Applied >= index && len(one.DiffersFrom) == 0 {
 			healthy++
 		}
 	}
-	if healthy != 3 || s.Leader == 0 || !s.Settled {
+	if healthy != voters || len(s.Servers) != voters || s.Leader == 0 || !s.Settled {
 		return fmt.Errorf("the cluster does not become healthy, with equal data up to index %d: %+v", index, *s)
 	}
 	return nil
 }
 
-// awaitHealthy waits until `cluster status` shows that all servers answer and have caught up.
-func (r *run) awaitHealthy(ctx context.Context) error {
-	index := uint64(0)
-	return r.retry(ctx, func() error {
-		out, err := r.operator.Run(ctx, "cluster", "status", "--json")
-		if err != nil {
-			return err
-		}
-		r.status = status{}
-		if err := json.Unmarshal(out, &r.status); err != nil {
-			return err
-		}
-		for _, one := range r.status.Servers {
-			if index == 0 && one.ID == r.status.Leader {
-				index = one.Applied - min(one.Applied, 2*writers) // followers learn of the last commits a little later
-			}
-		}
-		return r.status.checkHealthy(index)
-	})
+// awaitLeader waits until all members follow one leader and have its committed entries, and notes that leader.
+func (r *run) awaitLeader() (commit uint64) {
+	r.checkRunning(r.members...)
+	var addresses []string
+	for _, n := range r.members {
+		addresses = append(addresses, n.ClientAddress)
+	}
+	leader, err := proccluster.Leader(r.ctx, r.connection().Client, addresses)
+	r.mustWithoutCrash(err)
+	r.leader = r.members[slices.IndexFunc(r.members, func(n *node) bool { return n.Number == int(leader.GetId()) })]
+	r.term = leader.GetTerm()
+	return leader.GetCommit()
 }
 
-// awaitListening waits until servers accept connections. Commands refuse to wait for that.
-func (r *run) awaitListening(ctx context.Context, nodes ...*node) error {
-	return r.retry(ctx, func() error {
-		for _, n := range nodes {
-			if _, err := proccluster.Status(ctx, r.client.Load(), n.ClientAddress); err != nil {
-				return fmt.Errorf("server %d does not answer: %w", n.Number, err)
-			}
-		}
-		return nil
-	})
+// awaitHealthy waits until there is a leader, and `cluster status` shows that all members answer and have caught up.
+func (r *run) awaitHealthy() {
+	commit := r.awaitLeader()
+	index := commit - min(commit, callerCount) // Followers learn of the last commits a little later.
+	r.retry(func() error { return r.status().checkHealthy(len(r.members), index) })
 }
 
-// connect gives the operator and the clients the present addresses and certificates.
-func (r *run) connect(ctx context.Context) error {
-	known := r.clientContext()
-	add := []string{"context", "add", "soak", "--ca", known.CA, "--certificate", known.Certificate}
-	if _, err := r.operator.Run(ctx, append(add, known.Servers...)...); err != nil {
-		return err
+// setRole transfers leadership, if that is needed to make a member the leader or a follower.
+func (r *run) setRole(n *node, leads bool) {
+	r.awaitLeader()
+	switch {
+	case leads == (n == r.leader):
+		return
+	case leads:
+		r.cluster("transfer", strconv.Itoa(n.Number))
+	default:
+		r.cluster("transfer")
 	}
-	security, err := known.TLS()
-	if err != nil {
-		return err
-	}
-	next, err := client.New(&client.Config{Servers: known.Servers, TLS: security})
-	if err != nil {
-		return err
-	}
-	if previous := r.client.Swap(next); previous != nil {
-		return previous.Close()
-	}
-	return nil
+	r.awaitLeader()
 }
 
-// create starts all servers, which are empty, and runs a command that makes them a cluster.
-func (r *run) create(ctx context.Context, words ...string) error {
-	for _, n := range r.nodes {
-		if err := r.start(n); err != nil {
-			return err
-		}
+// create runs a command that makes a cluster of the members, which are empty and running. The command must succeed at
+// the first attempt.
+func (r *run) create(words ...string) {
+	for _, n := range r.members {
 		words = append(words, n.Argument())
 	}
-	if err := r.awaitListening(ctx, r.nodes...); err != nil {
-		return err
+	if refusal := r.tryCluster(append(words, r.operator.ClusterFlags...)...); refusal != nil {
+		r.mustWithoutCrash(finding("stuck: %v", refusal))
 	}
-	return r.cluster(ctx, words...)
 }

@@ -23,11 +23,34 @@ type Report struct {
 	Seed     uint64 `json:"seed"`               // selects the steps
 	Seconds  int    `json:"seconds"`            // how long it ran
 	ClientImpact
+	Replayed uint64 `json:"replayed"` // inputs replayed from the servers' recordings; an input counts again after each step
 
 	Steps    map[string]int    `json:"steps"`    // how often each step was completed
 	Skipped  map[string]string `json:"skipped"`  // why steps or checks were left out
 	Growth   []Growth          `json:"growth"`   // resource usage of the longest-running server process
 	Calendar []Entry           `json:"calendar"` // the last 1,000 steps
+
+	Failovers *Failovers `json:"failovers,omitempty"` // measurements of the last 1,000 runs of the step failover
+}
+
+// Failovers are the statistics of what happened after leaders were killed.
+type Failovers struct {
+	Count   int       `json:"count"`   // how many leaders were killed
+	Resumed Quantiles `json:"resumed"` // the time until a write that began after the kill was acknowledged
+	Elected Quantiles `json:"elected"` // the time until another server logged that it leads
+	Split   int       `json:"split"`   // how many elections took more than one term
+}
+
+// Quantiles say how long something took.
+type Quantiles struct {
+	MedianMs int64 `json:"median_ms"` // the median
+	P95Ms    int64 `json:"p95_ms"`    // the 95th percentile
+	WorstMs  int64 `json:"worst_ms"`  // the maximum
+}
+
+// String returns the quantiles for people.
+func (q Quantiles) String() string {
+	return fmt.Sprintf("%d ms (median), %d ms (p95), %d ms (worst)", q.MedianMs, q.P95Ms, q.WorstMs)
 }
 
 // ClientImpact is what clients have noticed during some time.
@@ -75,10 +98,14 @@ func (r *Report) record(e *Entry) {
 	r.Calendar = append(r.Calendar[max(0, len(r.Calendar)+1-calendarMax):], *e)
 }
 
-const calendarFormat = "%9s  %-16s %8s %8s %8s  %s\n"
+const calendarFormat = "%9s  %-21s %8s %8s %8s  %s\n"
 
 func writeHeading(out io.Writer, o *Options) {
-	fmt.Fprintf(out, "Three servers run for %v with seed %d. The columns write, read and watch have the longest wait of a client.\n\n", o.For, o.Seed)
+	length := o.For.String()
+	if o.Complete {
+		length = "at least " + length
+	}
+	fmt.Fprintf(out, "%d servers run for %s with seed %d. The columns write, read and watch have the longest wait of a client.\n\n", o.Servers, length, o.Seed)
 	fmt.Fprintf(out, calendarFormat, "time", "step", "write", "read", "watch", "what was done")
 }
 
@@ -107,6 +134,11 @@ func (r *Report) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "\nSteps: %s.\n", counts(r.Steps))
 	fmt.Fprintf(out, "Checked %d writes, %d reads and %d watch events. Longest waits: %d ms, %d ms and %d ms.\nErrors: %s.\n",
 		r.Writes, r.Reads, r.Events, r.LongestWriteMs, r.LongestReadMs, r.LongestWatchMs, counts(r.Errors))
+	fmt.Fprintf(out, "Replayed %d recorded inputs.\n", r.Replayed)
+	if f := r.Failovers; f != nil {
+		fmt.Fprintf(out, "\nLeaders killed by the step failover: %d. Elections that took more than one term: %d.\n", f.Count, f.Split)
+		fmt.Fprintf(out, "Writes resumed after %v.\nAnother server led after %v.\n", f.Resumed, f.Elected)
+	}
 	if len(r.Growth) > 0 {
 		fmt.Fprintf(out, "\nServer %d ran for %v without a restart. Its lowest use in each quarter of that time:\n", r.Growth[0].Server, seconds(r.Growth[0].Seconds))
 		table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)

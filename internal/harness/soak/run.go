@@ -1,20 +1,27 @@
-// Package soak runs a cluster of real servers through upgrades, failures and restores, and checks what its clients see and
+// Package soak runs a cluster of real servers through upgrades, faults and restores, and checks what its clients see and
 // what its servers use. docs/internals/real-faults.md describes it.
+//
+// A run performs one step after another while clients work. The table in steps.go lists the steps, and checks.go has the
+// checks that follow each step. The methods of a run are written like a test: the first error, whether of a step or of
+// a client, ends the script at once, so that nothing changes the evidence afterwards.
 package soak
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
@@ -24,47 +31,67 @@ const Broken = "broken"
 
 var errDone = errors.New("the time is over")
 
+// finding returns an error that blames the cluster, rather than the machine that runs the test.
+func finding(format string, arguments ...any) error {
+	return verdict.FindingError(fmt.Sprintf(format, arguments...))
+}
+
 // Options describe a run.
 type Options struct {
 	Program     string   // the driftless program
 	From        string   // From is an older binary to begin with, or empty.
 	Environment []string // Environment holds the environment variables for both binaries.
+	Servers     int      // Servers is the number of members, from 3 to 7.
 	For         time.Duration
 	Every       time.Duration // the pause before each step
 	Rate        int           // writes per second, and as many reads
 	Seed        uint64
-	Only        []string  // names of steps; empty: all
-	Keep        bool      // keep the evidence of a run that passes
-	NoDisks     error     // the result of [proccluster.EnterMountNamespace]
-	Calendar    io.Writer // receives a line after each step
+	Only        []string // names of steps; empty: all
+	// Complete makes the run last until each wanted step is done and, unless Only is set, growth can be judged. A step
+	// that this machine can't do then makes the run [Broken], instead of being skipped.
+	Complete bool
+	Keep     bool      // keep the evidence of a run that passes
+	NoDisks  error     // the result of [proccluster.EnterNamespaces]
+	Calendar io.Writer // receives a line after each step
 }
 
-// A run is a cluster, its operator and its clients. One goroutine owns it.
+// A run is a cluster, its operator and its clients. The goroutine of its script owns it.
 type run struct {
 	Options
+	ctx    context.Context // It ends with the run's first error.
+	began  time.Time
+	random *rand.Rand
+	report Report
+
 	processes *proccluster.Cluster
-	began     time.Time
-	random    *rand.Rand
-	nodes     []*node
-	operator  *proccluster.Operator
-	status    status // status is the latest output of `cluster status`.
-	client    atomic.Pointer[client.Client]
-	clients   clients
-	backedUp  versions        // what was acknowledged at the last step "backup"
-	early     bool            // any server may be restarted; later server 1 is spared
+	network   *proccluster.Network // It is nil if the servers use loopback addresses, and noNetwork then says why.
+	noNetwork error
+	hosts     []string // These are the hosts of all addresses that servers may have.
+	members   []*node
+	spare     *node
+	leader    *node // leader and term are the result of the latest call of awaitLeader.
+	term      uint64
+
+	operator    *proccluster.Operator
+	connections [connections]atomic.Pointer[connection]
+	clients     clients
+
+	early     bool            // any server may be restarted; later the first member is spared
 	samples   int             // how often the servers were measured
 	cached    int             // bytes of ballast that were written to fill their caches
 	longest   *processSamples // longest are the samples of the longest-running server process.
-	report    Report
+	failovers []failover
 }
 
 func newRun(o *Options) *run {
 	r := &run{
-		Options: *o, processes: proccluster.New(proccluster.Config{}), began: time.Now(),
+		Options: *o, processes: proccluster.New(proccluster.Config{Logs: proccluster.NewLogs()}), began: time.Now(),
 		random: rand.New(rand.NewPCG(o.Seed, 0)), longest: &processSamples{}, early: true,
 		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
 	}
-	r.clients.store = func() store { return r.client.Load() }
+	r.Environment = append(slices.Clip(r.Environment), "NO_PROXY=*") // No proxy can reach the run's addresses.
+	r.clients.rate = o.Rate
+	r.clients.store = func(connection int) store { return r.connections[connection].Load() }
 	return r
 }
 
@@ -73,13 +100,19 @@ func (r *run) path(name string) string { return filepath.Join(r.processes.Folder
 // Run runs a soak until its time is over, a check fails or the context ends. It leaves no process or mount behind.
 func Run(ctx context.Context, o *Options) *Report {
 	r := newRun(o)
-	working, end := context.WithCancelCause(ctx)
-	end(cmp.Or(r.work(working, end), errDone))
-	r.clients.tasks.Wait()
-	err := context.Cause(working) // the first error: later ones follow from it
-	if errors.Is(err, errDone) || errors.Is(err, context.Cause(ctx)) {
-		err = nil
-	}
+	return r.conduct(ctx, func() {
+		r.prepare()
+		possible, err := r.possibleSteps()
+		r.must(err)
+		r.begin()
+		r.performSteps(possible)
+	})
+}
+
+// conduct runs a script, cleans up, and completes the report.
+func (r *run) conduct(ctx context.Context, script func()) *Report {
+	err := r.play(ctx, script)
+	r.stopClients()
 	r.setVerdict(cmp.Or(err, r.judgeGrowth()), ctx.Err() != nil)
 	if err := r.cleanUp(); err != nil && r.report.Finding == "" {
 		r.report.Verdict, r.report.Finding = Broken, err.Error()
@@ -87,124 +120,58 @@ func Run(ctx context.Context, o *Options) *Report {
 	return &r.report
 }
 
-// work creates the cluster, starts the clients, and does steps until the time is over.
-func (r *run) work(ctx context.Context, fail func(error)) error {
-	if err := r.prepare(ctx); err != nil {
+// play runs a script, and returns the first error of the script or the clients, because later errors follow from it.
+func (r *run) play(ctx context.Context, script func()) error {
+	r.ctx, r.clients.fail = context.WithCancelCause(ctx)
+	var playing sync.WaitGroup
+	playing.Go(script)
+	playing.Wait()
+	r.clients.fail(errDone)
+	if err := context.Cause(r.ctx); !errors.Is(err, errDone) && !errors.Is(err, context.Cause(ctx)) {
 		return err
 	}
-	writeHeading(r.Calendar, &r.Options)
-	r.clients.start(ctx, r.Rate, fail)
-	possible := r.possibleSteps()
-	var round []step
-	if r.From != "" {
-		round = append(round, upgrade)
-	}
-	for rounds := 0; time.Since(r.began)+r.Every < r.For; round = round[1:] {
-		if len(round) == 0 {
-			// In rounds after a fifth of the time server 1 is never restarted, so that a leak has time to show.
-			r.early, rounds = rounds == 0 || time.Since(r.began) < r.For/5, rounds+1
-			round = slices.DeleteFunc(slices.Clone(possible), func(s step) bool { return s.restartsAll && !r.early })
-			r.random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
-		}
-		if len(round) == 0 {
-			round = append(round, idle)
-		}
-		if err := r.perform(ctx, &round[0], r.Every); err != nil {
-			return err
-		}
-	}
-	return r.perform(ctx, &idle, r.For-time.Since(r.began))
+	return nil
 }
 
-func (r *run) prepare(ctx context.Context) (err error) {
+// must ends the script after an error, or if the run has ended. Only the script's goroutine may call it.
+func (r *run) must(err error) {
+	r.clients.failOn(err)
+	if r.ctx.Err() != nil {
+		runtime.Goexit()
+	}
+}
+
+func (r *run) sleep(length time.Duration) { r.must(proccluster.Sleep(r.ctx, length)) }
+
+// prepare creates the nodes and the certificates, and starts no server.
+func (r *run) prepare() {
 	temporary, err := filepath.Abs(os.TempDir())
-	if err != nil {
-		return err
-	}
-	if r.processes.Folder, err = os.MkdirTemp(temporary, "driftless-soak-"); err != nil {
-		return err
-	}
-	if err := r.createNodes(); err != nil {
-		return err
-	}
-	if err := r.issue(ctx, "--server", r.processes.Host(1), "--client", "operator"); err != nil {
-		return err
-	}
+	r.must(err)
+	r.processes.Folder, err = os.MkdirTemp(temporary, "driftless-soak-")
+	r.must(err)
+	r.createNodes()
+	// The certificates are valid for five years, so that they outlast the test in which wall clocks jump.
+	r.issue("--server", strings.Join(r.hosts, ","), "--client", "operator", "--valid-for", "43800h")
 	r.operator = r.newOperator(cmp.Or(r.From, r.Program))
-	if err := r.connect(ctx); err != nil {
-		return err
-	}
-	if err := r.create(ctx, "bootstrap"); err != nil {
-		return err
-	}
-	return r.awaitHealthy(ctx)
+	r.connect()
 }
 
-// possibleSteps returns the steps that are wanted and that this machine can do, and notes the reason for the others.
-func (r *run) possibleSteps() []step {
-	skipped := r.report.Skipped
-	skipped["wall_clock"] = "it can't be stepped for one process, and the machine's is never changed"
-	if r.From == "" {
-		skipped[upgrade.name] = "--from names no older program"
-	}
-	if r.NoDisks != nil {
-		skipped["disk_full"], skipped["all_disks_full"] = r.NoDisks.Error(), r.NoDisks.Error()
-	}
-	if err := proccluster.CheckClocks(); err != nil {
-		skipped["clocks"] = err.Error()
-	}
-	if err := proccluster.CheckPause(); err != nil {
-		skipped["pause"] = err.Error()
-	}
-	return slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
-		if len(r.Only) > 0 && !slices.Contains(r.Only, s.name) {
-			skipped[s.name] = "--only leaves it out"
-		}
-		return skipped[s.name] != ""
-	})
-}
-
-// perform does a step after a pause, checks the cluster, and writes a line of the calendar.
-func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
-	if err := proccluster.Sleep(ctx, pause); err != nil {
-		return err
-	}
-	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}
-	n, detail, err := r.choose(ctx, s)
-	if err == nil {
-		err = s.do(r, ctx, n)
-	}
-	if err == nil {
-		err = r.check(ctx)
-	}
-	if entry.Detail, entry.ClientImpact = detail, r.clients.takeImpact(); err == nil {
-		r.report.Steps[s.name]++
-	} else {
-		entry.Detail = "not completed: " + detail
-	}
-	r.report.record(&entry)
-	entry.writeText(r.Calendar)
-	return err
-}
-
-// check waits until the cluster and its clients have recovered, checks all keys, and measures the servers.
-func (r *run) check(ctx context.Context) error {
-	if err := r.awaitHealthy(ctx); err != nil {
-		return err
-	}
-	if err := r.clients.awaitProgress(ctx); err != nil {
-		return err
-	}
-	if _, err := r.clients.audit(ctx); err != nil {
-		return err
-	}
-	return r.measure(ctx)
+// begin creates the cluster, and starts the clients.
+func (r *run) begin() {
+	r.operator.Strict = true // The binaries have shown that they run here, so from now on a silent command is a finding.
+	r.start(r.members...)
+	r.create("bootstrap")
+	r.awaitHealthy()
+	writeHeading(r.Calendar, &r.Options)
+	r.clients.start(r.ctx)
+	r.clients.tasks.Go(r.requestSnapshots)
 }
 
 // setVerdict completes the report, and derives its verdict from the run's error and whether the run was interrupted.
 func (r *run) setVerdict(err error, interrupted bool) {
 	report := &r.report
 	report.add(r.clients.takeImpact())
+	report.Failovers = summarize(r.failovers)
 	report.Seconds = int(time.Since(r.began).Seconds())
 	for _, name := range append(StepNames(), upgrade.name) {
 		if report.Steps[name] == 0 && report.Skipped[name] == "" {
@@ -224,10 +191,20 @@ func (r *run) setVerdict(err error, interrupted bool) {
 	}
 }
 
+// stopClients closes the connections, which ends all requests, and waits for the clients. Their context must have ended.
+func (r *run) stopClients() {
+	for i := range r.connections {
+		if c := r.connections[i].Load(); c != nil {
+			_ = c.Close() // It fails only for a client that has taken locks.
+		}
+	}
+	r.clients.stop()
+}
+
 // cleanUp ends the servers, and removes their files unless they are evidence.
 func (r *run) cleanUp() (err error) {
-	if c := r.client.Load(); c != nil {
-		err = c.Close()
+	if r.network != nil {
+		err = r.network.Close()
 	}
 	if r.Keep || r.report.Finding != "" {
 		r.report.Evidence = r.processes.Folder

@@ -1,47 +1,98 @@
 package soak
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// A step is something that happens to a cluster, or that its operator does.
+// A step is something that happens to a cluster, or that its operator does. It repairs its fault before it returns.
 type step struct {
-	name        string
-	description string // SERVER stands for the server that the step is done to
-	restartsAll bool
-	do          func(r *run, ctx context.Context, n *node) error
+	name string
+	// The description names the server that the step is done to, if there is one. LEADER is made the leader first, and
+	// SERVER is half of the time. For BOTH the step is done twice: to the server as a follower, and as the leader.
+	description string
+	traits      trait
+	do          action
 }
 
+// An action is what a step does to a server.
+type action func(r *run, n *node)
+
+// A trait says what a step needs from this machine, or that it can't spare the server whose growth is checked.
+type trait int
+
+const (
+	restartsAll trait = 1 << iota
+	needsPause
+	needsClocks
+	needsDisks
+	needsNetwork
+)
+
+func (s *step) has(t trait) bool { return s.traits&t != 0 }
+
 // upgrade is the first step of a run that begins with an older program. It can't be repeated once it is final.
-var upgrade = step{"upgrade", "upgraded all servers, took one back and forth, finalized", true, (*run).upgrade}
+var upgrade = step{"upgrade", "upgraded all servers, took one back and forth, finalized", restartsAll, (*run).upgrade}
 
 // idle ends a run, and fills the time when no other step is possible.
-var idle = step{"idle", "only checked", false, func(*run, context.Context, *node) error { return nil }}
+var idle = step{"idle", "only checked", 0, func(*run, *node) {}}
 
 var steps = []step{
-	{"rolling_restart", "restarted each server with the same program", true, (*run).restartEach},
-	{"restore", "held writers, took a backup, destroyed all servers, restored", true, (*run).restore},
-	{"all_addresses", "stopped all servers, started them at other ports", true, (*run).moveAll},
-	{"address", "restarted SERVER at other ports", false, (*run).move},
-	{"certificates", "renewed all certificates without a restart", false, (*run).renew},
-	{"backup", "checked a new backup and a scheduled one", false, (*run).checkBackups},
-	{"transfer", "transferred leadership to server 1", false, func(r *run, ctx context.Context, _ *node) error { return r.cluster(ctx, "transfer", "1") }},
-	{"replace", "destroyed SERVER with its data, replaced it", false, (*run).replace},
-	{"kill", "killed SERVER, started it again", false, (*run).killAndStart},
-	{"pause", "paused SERVER by SIGSTOP", false, (*run).pause},
-	{"clocks", "restarted SERVER with its monotonic and boot clocks stepped", false, (*run).shiftClocks},
-	{"disk_full", "filled the disk of SERVER, freed it", false, (*run).fillOne},
-	{"all_disks_full", "filled all disks until writes were refused, freed them", false, (*run).fillAll},
+	// Maintenance
+	{"rolling_restart", "restarted each server with the same program", restartsAll, (*run).restartEach},
+	{"all_addresses", "stopped all servers, started them at other ports", restartsAll, (*run).moveAll},
+	{"address", "restarted SERVER at other ports", 0, (*run).move},
+	{"certificates", "renewed all certificates without a restart", 0, (*run).renew},
+	{"backup", "checked a new backup and a scheduled one", 0, (*run).checkBackups},
+	{"transfer", "transferred leadership away from LEADER", 0, func(r *run, n *node) { r.setRole(n, false) }},
+	{"clocks", "restarted SERVER with its monotonic and boot clocks stepped", needsClocks, (*run).shiftClocks},
+
+	// Processes
+	{"kill", "killed BOTH, started it again", 0, (*run).killOne},
+	{"kill_majority", "killed a majority with SERVER, sent requests to the rest, started it again", 0, (*run).killMajority},
+	{"kill_all", "killed all servers, started them again", restartsAll, (*run).killAll},
+	{"failover", "killed LEADER, measured how long writes stopped", 0, (*run).measureFailover},
+	{"pause", "paused BOTH by SIGSTOP", needsPause, (*run).pause},
+
+	// The network
+	{"partition", "dropped all messages from and to BOTH", needsNetwork, partition(inbound | outbound)},
+	{"partition_inbound", "dropped the messages to LEADER", needsNetwork, partition(inbound)},
+	{"partition_outbound", "dropped the messages from LEADER", needsNetwork, partition(outbound)},
+	{"partition_link", "dropped the messages between LEADER and one follower", needsNetwork, (*run).cutLink},
+	{"unplug", "disconnected LEADER from servers and clients", needsNetwork, (*run).unplug},
+	{"unplug_moved", "disconnected LEADER, started it on another host, disconnected the next leader", needsNetwork, (*run).unplugMoved},
+
+	// Membership
+	{"replace", "destroyed SERVER with its data, replaced it", 0, (*run).replace},
+	{"remove", "removed SERVER, added another", 0, (*run).removeAndAdd},
+	{"remove_dead", "destroyed SERVER with its data, removed it, added another", 0, (*run).removeDead},
+	{"add_lost", "destroyed a server while it was being added, removed it", 0, (*run).loseNewMember},
+
+	// Disks
+	{"disk_full", "filled the disk of SERVER, freed it", needsDisks, (*run).fillOne},
+	{"most_disks_full", "filled the disks of a majority with SERVER until writes were refused, freed them", needsDisks, (*run).fillMajority},
+	{"all_disks_full", "filled all disks until writes were refused, freed them", needsDisks, (*run).fillAll},
+	{"rollback", "rolled back the disk of SERVER, replaced it", 0, rollBack(0)},
+	{"rollback_live", "rolled back the disk of SERVER to a copy from while it ran, replaced it", needsPause, rollBack(liveCopy)},
+	{"rollback_lagging", "rolled back the disk of SERVER while only lagging servers ran, replaced it", restartsAll, rollBack(laggingPeers)},
+	{
+		"rollback_live_lagging", "rolled back the disk of SERVER to a copy from while it ran, while only lagging servers ran, replaced it",
+		restartsAll | needsPause, rollBack(liveCopy | laggingPeers),
+	},
+	{"corrupt", "killed SERVER, corrupted an entry of its log", 0, func(r *run, n *node) { r.corrupt(n, n) }},
+	{
+		"corrupt_kill_all", "killed all servers, corrupted an entry in the log of SERVER", restartsAll,
+		func(r *run, n *node) { r.corrupt(n, r.members...) },
+	},
+	{"missing_log", "started SERVER without its log, put the log back", 0, (*run).hideLog},
+	{"swapped_disks", "swapped the data directories of SERVER and another server, swapped them back", 0, (*run).swapDirectories},
+
+	// Disasters
+	{"restore", "took a backup, destroyed all servers, restored", restartsAll, (*run).restore},
+	{"recover", "destroyed a majority with SERVER and then the rest, recovered from a data directory", restartsAll, (*run).recoverCluster},
+	{"bootstrap", "destroyed all servers, created an empty cluster", restartsAll, (*run).bootstrapAgain},
 }
 
 // StepNames returns the names of the steps that a run repeats.
@@ -52,140 +103,33 @@ func StepNames() (names []string) {
 	return names
 }
 
-// restart stops a server, changes its node, and waits until the cluster is healthy again.
-func (r *run) restart(ctx context.Context, n *node, change func()) error {
-	if err := n.Stop(ctx); err != nil {
-		return err
+// obstacles returns why this machine lacks what steps need, or nil for what it has.
+func (r *run) obstacles() map[trait]error {
+	return map[trait]error{
+		needsPause: proccluster.CheckPause(), needsClocks: proccluster.CheckClocks(), needsDisks: r.NoDisks, needsNetwork: r.noNetwork,
 	}
-	change()
-	if err := r.start(n); err != nil {
-		return err
-	}
-	return r.awaitHealthy(ctx)
 }
 
-func (r *run) restartEach(ctx context.Context, _ *node) error {
-	for _, i := range r.random.Perm(len(r.nodes)) {
-		if err := r.restart(ctx, r.nodes[i], func() { r.nodes[i].program = r.Program }); err != nil {
-			return err
-		}
+// victims returns the members that a step may restart. Late in a run, the first member is spared.
+func (r *run) victims() []*node {
+	if r.early {
+		return r.members
 	}
-	return nil
+	return r.members[1:]
 }
 
-func (r *run) upgrade(ctx context.Context, n *node) error {
-	r.operator.Program = r.Program
-	for _, program := range []string{r.Program, r.From} {
-		if err := r.restart(ctx, n, func() { n.program = program }); err != nil {
-			return err
-		}
-		if err := r.clients.awaitProgress(ctx); err != nil {
-			return err
-		}
-	}
-	if err := r.restartEach(ctx, n); err != nil {
-		return err
-	}
-	return r.cluster(ctx, "finalize-upgrade")
-}
-
-func (n *node) move() { n.Addresses, n.other = n.other, n.Addresses }
-
-// move changes one server's addresses. Clients must succeed before they learn the new one.
-func (r *run) move(ctx context.Context, n *node) error {
-	if err := r.restart(ctx, n, n.move); err != nil {
-		return err
-	}
-	if err := r.clients.awaitProgress(ctx); err != nil {
-		return err
-	}
-	return r.connect(ctx)
-}
-
-func (r *run) moveAll(ctx context.Context, _ *node) error {
-	var peers []string
-	for _, n := range r.nodes {
-		if err := n.Stop(ctx); err != nil {
-			return err
-		}
-		n.move()
-		peers = append(peers, fmt.Sprintf("%d=%s", n.Number, n.PeerAddress))
-	}
-	for _, n := range r.nodes {
-		if err := r.start(n, "--peers", strings.Join(peers, ",")); err != nil {
-			return err
-		}
-	}
-	return r.connect(ctx)
-}
-
-// startAfterProgress starts a server once clients have succeeded without it.
-func (r *run) startAfterProgress(ctx context.Context, n *node) error {
-	if err := r.clients.awaitProgress(ctx); err != nil {
-		return err
-	}
-	return r.start(n)
-}
-
-func (r *run) killAndStart(ctx context.Context, n *node) error {
-	if err := errors.Join(n.CheckRunning(), n.Kill()); err != nil {
-		return err
-	}
-	return r.startAfterProgress(ctx, n)
-}
-
-func (r *run) replace(ctx context.Context, n *node) error {
-	if err := n.CheckRunning(); err != nil {
-		return err
-	}
-	return r.operator.Replace(ctx, n.Server, func(ctx context.Context) error { return r.startAfterProgress(ctx, n) })
-}
-
-// shiftClocks moves a server's clocks forward or back by up to a year. A time namespace's offsets are fixed while it is in use.
-func (r *run) shiftClocks(ctx context.Context, n *node) error {
-	return r.restart(ctx, n, func() { n.ahead = time.Duration(1+r.random.IntN(365*24)) * time.Hour })
-}
-
-// pause stops a server until clients have succeeded without it. When it resumes, a lease read is waiting for it.
-func (r *run) pause(ctx context.Context, n *node) error {
-	connection, err := r.client.Load().At(n.ClientAddress)
-	if err := cmp.Or(err, r.awaitListening(ctx, n), n.Pause()); err != nil {
-		return err
-	}
-	if err := r.clients.awaitProgress(ctx); err != nil {
-		return err
-	}
-	key := int(r.clients.latest.Load())
-	floor := r.clients.oldestAllowed()[key]
-	var resuming sync.WaitGroup
-	defer resuming.Wait()
-	resuming.Go(func() {
-		time.Sleep(retryPause) // This leaves time for the read to be sent.
-		_ = n.Resume()         // if that fails, the cluster does not become healthy
-	})
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
-	read, err := api.NewKeyValueClient(connection).Get(ctx, &api.GetRequest{Key: keyName(key), Freshness: api.Freshness_LEASE})
-	if err != nil {
-		return nil // The server may refuse the read.
-	}
-	return r.clients.checkRead(key, floor, client.Item{Value: read.GetItem().GetValue()}, read.GetItem() != nil)
-}
-
-// choose returns the server that a step is done to, and how the calendar names it. Half of the time it is made the leader first.
-func (r *run) choose(ctx context.Context, s *step) (*node, string, error) {
-	candidates := r.nodes
-	if !r.early {
-		candidates = r.nodes[1:]
-	}
-	n, leads := candidates[r.random.IntN(len(candidates))], r.random.IntN(2) == 0
+// choose returns the server that a step is done to, whether it leads each time, and the step's text for the calendar.
+// The roles are empty if the step does not concern one server.
+func (r *run) choose(s *step) (n *node, roles []bool, detail string) {
+	n = r.victims()[r.random.IntN(len(r.victims()))]
 	name := "server " + strconv.Itoa(n.Number)
-	var err error
-	if leads && n.Number != r.status.Leader && strings.Contains(s.description, "SERVER") {
-		err = r.cluster(ctx, "transfer", strconv.Itoa(n.Number))
+	switch isAny := strings.Contains(s.description, "SERVER"); {
+	case strings.Contains(s.description, "BOTH"):
+		roles, name = []bool{false, true}, name+" (as a follower and as the leader)"
+	case strings.Contains(s.description, "LEADER"), isAny && r.random.IntN(2) == 0:
+		roles, name = []bool{true}, name+" (the leader)"
+	case isAny:
+		roles = []bool{false}
 	}
-	if leads || n.Number == r.status.Leader {
-		name += " (the leader)"
-	}
-	return n, strings.Replace(s.description, "SERVER", name, 1), err
+	return n, roles, strings.NewReplacer("SERVER", name, "LEADER", name, "BOTH", name).Replace(s.description)
 }
