@@ -17,11 +17,11 @@ func (r *run) serverFile(name string) string {
 	return filepath.Join(r.path("certificates"), "servers", r.hosts[0], name+".pem")
 }
 
-// clientContext returns the present addresses of all nodes, with the files for clients.
+// clientContext returns the members' present addresses, with the files for clients.
 func (r *run) clientContext() *contexts.Context {
 	folder := filepath.Join(r.path("certificates"), "clients", "operator")
 	return &contexts.Context{
-		Servers:     r.processes.ClientAddresses(),
+		Servers:     r.clientAddresses(),
 		CA:          filepath.Join(folder, "ca.pem"),
 		Certificate: filepath.Join(folder, "client.pem"),
 	}

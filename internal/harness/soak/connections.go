@@ -24,6 +24,13 @@ func (r *run) keyValue(n *node) api.KeyValueClient {
 	return api.NewKeyValueClient(direct)
 }
 
+func (r *run) clientAddresses() (addresses []string) {
+	for _, n := range r.members {
+		addresses = append(addresses, n.ClientAddress)
+	}
+	return addresses
+}
+
 // connect gives the operator and the clients the present addresses and certificates.
 func (r *run) connect() {
 	known := r.clientContext()

@@ -35,11 +35,13 @@ func (r *run) upgrade(n *node) {
 	r.cluster("finalize-upgrade")
 }
 
-func (n *node) move() { n.Addresses, n.other = n.other, n.Addresses }
+// swapWithSpare gives a stopped server the spare's addresses. Servers keep a connection to each address that a peer has
+// had, up to a limit, so moves to ever new addresses would look like a leak.
+func (r *run) swapWithSpare(n *node) { n.Addresses, r.spare.Addresses = r.spare.Addresses, n.Addresses }
 
 // move changes one server's addresses. Clients must succeed before they are given the new one.
 func (r *run) move(n *node) {
-	r.restart(n, n.move)
+	r.restart(n, func() { r.swapWithSpare(n) })
 	r.awaitProgress()
 	r.connect()
 }
@@ -48,7 +50,7 @@ func (r *run) moveAll(*node) {
 	var peers []string
 	for _, n := range r.members {
 		r.must(n.Stop(r.ctx))
-		n.move()
+		n.Addresses, n.other = n.other, n.Addresses
 		peers = append(peers, fmt.Sprintf("%d=%s", n.Number, n.PeerAddress))
 	}
 	for _, n := range r.members {

@@ -32,13 +32,16 @@ func (r *run) remove(n *node) {
 	r.awaitProgress()
 }
 
-// removeAndAdd removes a member, which becomes the spare, and adds the former spare.
+// removeAndAdd removes a member, which becomes the spare, and adds the former spare. Clients must succeed before
+// they are given the new address.
 func (r *run) removeAndAdd(n *node) {
 	r.remove(n)
 	r.destroy(n)
 	r.start(r.spare)
 	r.cluster("add", r.spare.Argument())
 	r.members, r.spare = append(r.others(n), r.spare), n
+	r.awaitProgress()
+	r.connect()
 }
 
 // removeDead destroys a server, and has another take its place. Of three servers, the operator first tries to remove a

@@ -27,14 +27,14 @@ const (
 // A node is a machine that runs a member of the cluster, or the spare machine.
 type node struct {
 	*proccluster.Server
-	other   proccluster.Addresses // other are the addresses to which the node moves next.
+	other   proccluster.Addresses // other are the addresses that the node gets when all servers move.
 	program string                // program is the binary that the node runs.
 	ahead   time.Duration         // how far its monotonic and boot clocks are ahead of this machine's
 	life    *processSamples       // life holds the samples of the node's current process.
 }
 
 // createNodes gives the members and the spare their addresses and disks. If there is a network, each node has two hosts
-// in it, between which the node moves.
+// in it.
 func (r *run) createNodes() {
 	r.network, r.noNetwork = proccluster.NewNetwork(r.processes.Folder, 2*(r.Servers+1))
 	for i := range r.Servers + 1 {

@@ -79,11 +79,7 @@ func (s *status) checkHealthy(voters int, index uint64) error {
 // awaitLeader waits until all members follow one leader and have its committed entries, and notes that leader.
 func (r *run) awaitLeader() (commit uint64) {
 	r.checkRunning(r.members...)
-	var addresses []string
-	for _, n := range r.members {
-		addresses = append(addresses, n.ClientAddress)
-	}
-	leader, err := proccluster.Leader(r.ctx, r.connection().Client, addresses)
+	leader, err := proccluster.Leader(r.ctx, r.connection().Client, r.clientAddresses())
 	r.mustWithoutCrash(err)
 	r.leader = r.members[slices.IndexFunc(r.members, func(n *node) bool { return n.Number == int(leader.GetId()) })]
 	r.term = leader.GetTerm()

@@ -42,7 +42,7 @@ func (r *run) unplug(n *node) {
 func (r *run) unplugMoved(n *node) {
 	r.must(r.network.Unplug(n.Addresses))
 	r.kill(n)
-	n.move()
+	r.swapWithSpare(n)
 	r.start(n)
 	r.awaitLeader()
 	r.must(r.network.Unplug(r.leader.Addresses))
