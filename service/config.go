@@ -132,7 +132,7 @@ type Config struct {
 	Hosts []string
 	// Warnings, if set, returns the application's own warnings for operators, each as a sentence. They appear among the
 	// problems in the server's status, and in its log. Warnings is called each time the status is collected, so it
-	// should return quickly.
+	// should return quickly. It is never called concurrently.
 	Warnings func() []string
 
 	// notices are warnings about these settings. They wait here until the server has a list of problems.
