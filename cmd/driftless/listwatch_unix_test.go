@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"os"
 	"testing"
@@ -48,6 +49,28 @@ func TestAListWaitsForAReaderThatIsSlowerThanItsTimeout(t *testing.T) {
 		driftless kv list --timeout 5s | { read -r first; sleep 6; wc -l; }`)
 	if want := "15"; got != want {
 		t.Errorf("got %s lines after the first, want %s", got, want)
+	}
+}
+
+func TestAListFailsInsteadOfContinuingAtAnotherRevision(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 1)
+	u.mustRun("context add one " + address(places[0]))
+	u.mustRun("cluster bootstrap " + places[0])
+	u.shell(`for key in $(seq 32); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done`)
+	list := u.command("kv", "list", "--timeout", "1m")
+	out, err := list.StdoutPipe()
+	if err := errors.Join(err, list.Start()); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = out.Read(make([]byte, 1)) // The list has begun, and is longer than the connection buffers.
+	ends[0]()
+	u.servers(1, 1)
+	_, _ = io.Copy(io.Discard, out)
+	if got := list.Wait(); list.ProcessState.ExitCode() != cli.ExitUnknown {
+		t.Errorf("got %v, want the exit code %d", got, cli.ExitUnknown)
 	}
 }
 

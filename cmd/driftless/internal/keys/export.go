@@ -44,7 +44,7 @@ func (e *exportCommand) Run(s cli.Streams) error {
 		}
 	}
 	return e.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		for page, err := range pagesOf(ctx, s, c, client.Range{Prefix: e.Prefix}, false) {
+		for page, err := range pagesOf(ctx, c, client.Range{Prefix: e.Prefix}) {
 			if err := cmp.Or(err, e.Working(func() error { return exportPage(s, page) })); err != nil {
 				return err
 			}

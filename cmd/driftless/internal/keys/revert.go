@@ -87,7 +87,7 @@ func (d *diffCommand) compare(
 	ctx context.Context, s cli.Streams, c *client.Client, backup *operator.Backup, found func(*difference),
 ) error {
 	prefix := *cmp.Or(d.Prefix, &d.Key)
-	nextPage, stop := iter.Pull2(pagesOf(ctx, s, c, client.Range{Prefix: prefix}, false))
+	nextPage, stop := iter.Pull2(pagesOf(ctx, c, client.Range{Prefix: prefix}))
 	defer stop()
 	live, err, _ := nextPage()
 	// merge compares the cluster's items up to the key of old, which is the backup's next item. If old is nil, merge
