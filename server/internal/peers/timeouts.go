@@ -2,15 +2,13 @@ package peers
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"time"
 )
 
 // LeaseTimeouts are the settings that decide for how long a voter refuses to help replace a leader that it has heard
 // from. A leader that serves reads under its lease assumes that the voters have the leader's own settings
-// (dissertation, §6.4.1), so each server reports its settings in its handshake replies. The zero value stands for a
-// release that does not report them.
+// (dissertation, §6.4.1), so each server reports its settings in its handshake replies.
 type LeaseTimeouts struct{ ElectionTimeout, Heartbeat time.Duration }
 
 // TimeoutsBytes is the length of encoded [LeaseTimeouts].
@@ -30,16 +28,10 @@ func decodeTimeouts(from []byte) (p LeaseTimeouts) {
 	return p
 }
 
-var errUnknownTimeouts = errors.New("its binary does not report its election timeout")
-
 // CheckLease returns nil if a leader with the given timeouts can rely for its lease on a voter with the timeouts p. It
-// returns an error if the voter's timeouts are unknown, its election timeout is shorter than the leader's, or its
-// heartbeat interval is longer.
+// returns an error if the voter's election timeout is shorter than the leader's, or its heartbeat interval is longer.
 func (p LeaseTimeouts) CheckLease(leader LeaseTimeouts) error {
-	switch {
-	case p == LeaseTimeouts{}:
-		return errUnknownTimeouts
-	case p.ElectionTimeout < leader.ElectionTimeout || p.Heartbeat > leader.Heartbeat:
+	if p.ElectionTimeout < leader.ElectionTimeout || p.Heartbeat > leader.Heartbeat {
 		return fmt.Errorf("its election timeout is %v and its heartbeat %v, and those here are %v and %v: they must be the same",
 			p.ElectionTimeout, p.Heartbeat, leader.ElectionTimeout, leader.Heartbeat)
 	}

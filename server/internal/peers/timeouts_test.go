@@ -2,7 +2,6 @@ package peers
 
 import (
 	"bytes"
-	"errors"
 	"testing"
 	"time"
 )
@@ -27,12 +26,5 @@ func TestALeaseNeedsVotersThatDoNotElectSooner(t *testing.T) {
 		if doubt := answered.Timeouts.CheckLease(leader); (doubt == nil) != counts {
 			t.Errorf("%+v is doubted by a leader of %+v: %v", answered.Timeouts, leader, doubt)
 		}
-	}
-}
-
-func TestAVoterThatTellsNoTimeoutsIsNamedAsSuch(t *testing.T) {
-	own := LeaseTimeouts{time.Second, time.Millisecond}
-	if err := decodeTimeouts([]byte(own.Encode())[:TimeoutsBytes-1]).CheckLease(own); !errors.Is(err, errUnknownTimeouts) {
-		t.Error(err)
 	}
 }
