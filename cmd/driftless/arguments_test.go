@@ -61,7 +61,7 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	u.expect("kv get a", cli.ExitOK, "1")
 	u.expect("cluster recover "+u.disk(2)+" --backup=", cli.ExitUsage, "--backup is empty")
 	u.expect("kv watch --after 1 --context=missing --cluster=", cli.ExitUsage, "--cluster is empty")
-	u.expect("cluster restore -", cli.ExitUsage, "not a backup")
+	u.expect("cluster restore - 1=a:1", cli.ExitUsage, "not a backup")
 
 	clitest.WriteText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
 	u.expect("up --reset --dir=", cli.ExitUsage, "--dir is empty")

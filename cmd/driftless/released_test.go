@@ -56,13 +56,14 @@ func TestABackupOfAnEarlierReleaseIsRestoredWhole(t *testing.T) {
 	released.ForEach(t, func(t *testing.T, release string) {
 		t.Parallel()
 		u := newUser(t)
-		u.startSingleServer()
+		places, _ := u.servers(1, 1)
+		u.mustRun("context add one " + address(places[0]))
 		saved := released.Read(t, release+"/backup")
 		file := filepath.Join(u.home, "backup")
 		if err := os.WriteFile(file, saved, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		u.mustRun("cluster restore " + file)
+		u.mustRun("cluster restore " + file + " " + places[0])
 		u.mustRun("cluster backup " + file + "-again")
 		again, err := os.ReadFile(file + "-again")
 		if err != nil {

@@ -144,9 +144,9 @@ func TestAClusterIsInstalledScaledAndHealed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	restore := exec.Command("docker", "exec", "--interactive", "driftless-1", "/driftless", "cluster", "restore", "-")
-	restore.Stdin = bytes.NewReader(backup)
-	if said, err := restore.CombinedOutput(); err != nil || !strings.Contains(string(said), "put 0 keys") {
-		t.Errorf("restoring what is there: %v, %s", err, said)
+	inspect := exec.Command("docker", "exec", "--interactive", "driftless-1", "/driftless", "cluster", "inspect", "-")
+	inspect.Stdin = bytes.NewReader(backup)
+	if said, err := inspect.CombinedOutput(); err != nil || !strings.Contains(string(said), "is intact") {
+		t.Errorf("got %v and %q, want an intact backup", err, said)
 	}
 }

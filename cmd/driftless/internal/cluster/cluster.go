@@ -25,7 +25,7 @@ type Command struct {
 	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated Kubernetes pods without losing quorum. The Helm chart runs this command."`
 	Backup    backupCommand             `cmd:"" help:"Write a consistent backup to a file."`
 	Inspect   inspectCommand            `cmd:"" help:"Verify a backup offline and summarize its contents."`
-	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup, or restore missing keys to an existing cluster."`
+	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup."`
 	Recover   recoverCommand            `cmd:"" help:"Disaster recovery: create a new cluster from surviving data directories after a permanent loss of quorum."`
 }
 

@@ -25,7 +25,6 @@ type cluster struct {
 	hasOldSessions   bool
 	hasCommand       bool   // A server has applied an entry of kind raft.Command, which may be an internal command.
 	loaded           uint64 // loaded is the highest revision that any server has loaded from a snapshot or database.
-	mergedItems      []Item // mergedItems are the keys that a restore into the running cluster may add.
 	expiryTracker
 	membership
 }
@@ -207,7 +206,7 @@ func (c *cluster) advance(r *Replica, e entry) {
 			e.index, e.command, r.FeatureLevel, r.Version)
 	}
 	c.checkExpiry(r, before, s)
-	requested := c.checkCause(before, s)
+	requested := c.checkCause(s)
 	for _, event := range s.events {
 		if c.Changed != nil {
 			c.Changed(event, requested)

@@ -68,7 +68,6 @@ const (
 	Snapshot         Kind = "snapshot"
 	Finalize         Kind = "finalize"
 	Upgrade          Kind = "upgrade"
-	AddKeys          Kind = "add-keys"
 	Backup           Kind = "backup"
 	ScheduledBackups Kind = "scheduled-backups"
 	Rebootstrap      Kind = "bootstrap-again"
@@ -151,7 +150,6 @@ var choices = []choice{
 	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
 	{Upgrade, 12, anyServers, []need{hasOldServers}},
-	{AddKeys, 2, allServers, []need{isStore}},
 	{Backup, 4, oneServer, nil},
 	{ScheduledBackups, 2, allServers, nil},
 	{Rebootstrap, 2, oneServer, []need{hasOperator}},
@@ -168,7 +166,7 @@ var choices = []choice{
 // drills are the kinds of fault that [Plan.addDrills] takes in turn. The list's length is prime, so that a drill
 // does not always coincide with the same kind of state machine.
 var drills = []Kind{
-	RolledBackDisk, Restore, Hardships, OperatorMistake, AddKeys, Move, StaleLeader, ScheduledBackups, LeftBehind, AddRemove,
+	RolledBackDisk, Restore, Hardships, OperatorMistake, Restore, Move, StaleLeader, ScheduledBackups, LeftBehind, AddRemove,
 	Recover, Hardships, Backup, DamagedFile, PermanentLoss, Rebootstrap, WipedDisk,
 }
 
