@@ -131,5 +131,5 @@ func TestABackupOfALaterReleaseIsRefusedByItsVersion(t *testing.T) {
 	if err := os.WriteFile(file, backup, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	checkUsageError(t, "cluster restore "+file, "has backup format version 3")
+	checkUsageError(t, "cluster restore "+file+" 1=a:1", "has backup format version 3")
 }

@@ -32,7 +32,6 @@ var checkedBy = map[string][]result.Rule{
 	"You can opt into weaker read":       {result.StaleBound},
 	"A list shows all its keys":          {result.AllOrNothing},
 	"If the server fails partway":        {result.AllOrNothing},
-	"`kv list` then warns":               nil, // The command line has its own tests.
 	"A watch delivers each change":       {result.WatchComplete, result.WatchTimely},
 	"If it can't, it ends with an error": {result.WatchTimely, result.RefusalsTrue},
 	"It never skips a change":            {result.WatchComplete},
