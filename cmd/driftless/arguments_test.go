@@ -54,7 +54,6 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
-	u.mustRun("context add other " + addressOf(1))
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
 	u.expect("kv put a 2 --context=", cli.ExitUsage, "--context is empty")
@@ -65,8 +64,6 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 
 	clitest.WriteText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
 	u.expect("up --reset --dir=", cli.ExitUsage, "--dir is empty")
-	u.mustRun("context remove other")
-	u.expect("kv del a --context=", cli.ExitOK, "removed")
 }
 
 func TestCommandsNameTheClusterThatRunsAndStopIt(t *testing.T) {

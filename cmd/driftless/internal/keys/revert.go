@@ -83,9 +83,7 @@ func differenceOf(old, now *client.Item) *difference {
 
 // compare calls found for each difference between the backup and the cluster, in the order of the keys. It keeps only
 // one page of either side in memory.
-func (d *diffCommand) compare(
-	ctx context.Context, s cli.Streams, c *client.Client, backup *operator.Backup, found func(*difference),
-) error {
+func (d *diffCommand) compare(ctx context.Context, c *client.Client, backup *operator.Backup, found func(*difference)) error {
 	prefix := *cmp.Or(d.Prefix, &d.Key)
 	nextPage, stop := iter.Pull2(pagesOf(ctx, c, client.Range{Prefix: prefix}))
 	defer stop()
@@ -135,7 +133,7 @@ func (d *diffCommand) show(s cli.Streams, wants func(*difference) bool, then fun
 	return d.WithBackup(s, d.File, func(backup *operator.Backup) error {
 		return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 			out := bufio.NewWriter(s.Out)
-			err := d.compare(ctx, s, c, backup, func(one *difference) {
+			err := d.compare(ctx, c, backup, func(one *difference) {
 				if wants(one) {
 					cli.Show(out, d.JSON, one)
 				}
