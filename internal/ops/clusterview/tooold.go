@@ -33,7 +33,7 @@ func checkReleases(c *Status) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Kind: problems.OldPeer.Name, Level: Failing, Servers: ids,
+		Kind: problems.OldPeer.Name, Level: Degraded, Servers: ids,
 		Text: formatServers(ids) + wording.Agree(len(ids), " runs", " run") + " a release that is too old for this one.",
 		Advice: "Upgrade " + strings.ToLower(formatServers(ids)) + " to release " + protocol.PreviousRelease +
 			" first, which works with both.",

@@ -87,7 +87,7 @@ var errorReasons = []Description{
 	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
 	{
 		protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
-		"The server lacks keys of an interrupted key-by-key restore. If that lasts, restore the backup into empty servers.",
+		"The server has not applied all keys of the key-by-key restore that created its cluster. If that lasts, see `cluster status`.",
 	},
 	{
 		protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0,
