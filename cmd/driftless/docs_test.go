@@ -223,8 +223,8 @@ which overrides the file. Restart the server to apply a change.
 - ´driftless config example´ prints a configuration file with all settings, and ´driftless config check FILE´ validates
   your file without starting a server.
 - Write [durations and sizes](commands.md#durations-and-sizes) with units, as in ´7d´ and ´2GiB´.
-- Paths in the configuration file are relative to the file's directory, and ´~/´ is the home directory. If the
-  working directory has a server's data under the relative name in ´directory´, the server refuses to start.
+- Paths in the configuration file are relative to the file's directory, and ´~/´ is the home directory. If a relative
+  path exists only in the working directory, or has a server's data there, the server refuses to start.
 - ´null´ leaves a setting unset, except for ´operators´ and ´peer-name´. Leaving those two unset would admit everyone, so
   they treat ´null´ as a literal name, which matches only a certificate named "null".
 `

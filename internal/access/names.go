@@ -32,6 +32,6 @@ func IsOperator(certificate *x509.Certificate, operators []string) bool {
 // certificate proves no membership, because applications often have a wildcard for their domain.
 func ReliesOnWildcard(certificate *x509.Certificate, name string) bool {
 	exact := *certificate
-	exact.DNSNames = slices.DeleteFunc(slices.Clone(exact.DNSNames), func(one string) bool { return strings.HasPrefix(one, "*") })
+	exact.DNSNames = slices.DeleteFunc(slices.Clone(exact.DNSNames), func(one string) bool { return one != name && strings.HasPrefix(one, "*") })
 	return certificate.VerifyHostname(name) == nil && exact.VerifyHostname(name) != nil
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"regexp"
 )
 
 // Authorities are the CA certificates in a file.
@@ -58,7 +59,8 @@ func ReadKeyPair(certificateFile, keyFile string) (tls.Certificate, error) {
 	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return pair, fmt.Errorf("%s and %s must hold a certificate and its unencrypted key, in PEM: %w", certificateFile, keyFile, err)
+		return pair, fmt.Errorf("%s and %s must hold a certificate and its unencrypted key, in PEM, "+
+			"with a line break after each part and no byte order mark in between: %w", certificateFile, keyFile, err)
 	}
 	// Only the other end of a connection would notice that an intermediate certificate is missing.
 	if len(pair.Certificate) < begun {
@@ -75,5 +77,8 @@ func readCertificates(path string) (text []byte, begun int, err error) {
 	text, err = decode(raw, err)
 	// Without its zero bytes UTF-16 is ASCII, so a certificate counts even if it was appended in another encoding.
 	raw = bytes.ReplaceAll(raw, []byte{0}, nil)
-	return text, bytes.Count(raw, []byte("BEGIN CERTIFICATE-")) + bytes.Count(raw, []byte("BEGIN TRUSTED CERTIFICATE-")), err
+	return text, len(beginning.FindAll(raw, -1)), err
 }
+
+// beginning matches a line that begins a certificate, unless that certificate is commented out.
+var beginning = regexp.MustCompile(`(?m)^[^#\n]*BEGIN (TRUSTED )?CERTIFICATE-`)

@@ -64,6 +64,7 @@ func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 		"UTF-8 after UTF-16":    {text: inUTF16(unicode.LittleEndian, one) + one, read: 1, unreadable: 1},
 		"one cut short":         {text: one + one[:100], read: 1, unreadable: 1},
 		"one in OpenSSL's form": {text: one + strings.ReplaceAll(one, " CERTIFICATE", " TRUSTED CERTIFICATE"), read: 1, unreadable: 1},
+		"one commented out":     {text: "#" + strings.ReplaceAll(one, "\n", "\n#") + "\n" + one, read: 1},
 		"one indented":          {text: "  " + one + one, read: 1, unreadable: 1},
 	} {
 		got, err := ReadAuthorities(save(t, "ca.pem", c.text))

@@ -114,10 +114,15 @@ func TestAWildcardDoesNotSatisfyThePeerName(t *testing.T) {
 				t.Errorf("%s%s: got %t when accepting and %t when dialling, want %t", presented, rules, accepts, dials, want)
 			}
 		}
-		wild := parseServe(t, strings.Fields("--directory=d --certificate=server.pem --peer-certificate=wild.pem "+oneCA+rules)...)
-		const want = "issue every peer-certificate with the name peers.apps.svc itself"
-		if _, err := wild.configuration(slog.New(slog.DiscardHandler)); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("a server with a wildcard%s: got %v, want %q", rules, err, want)
+	}
+	for flags, want := range map[string]string{
+		"--certificate=server.pem --peer-certificate=wild.pem":                           "wild.pem matches peers.apps.svc only by a wildcard",
+		"--certificate=wild.pem --peer-certificate=both.pem --operators=a.apps.svc":      "wild.pem matches a.apps.svc only by a wildcard",
+		"--certificate=wild.pem --peer-certificate=both.pem --operators=a.apps.svc,wild": "<nil>",
+	} {
+		s := parseServe(t, strings.Fields("--directory=d "+oneCA+" "+flags)...)
+		if _, err := s.configuration(slog.New(slog.DiscardHandler)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", flags, err, want)
 		}
 	}
 }

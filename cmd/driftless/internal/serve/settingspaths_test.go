@@ -12,7 +12,7 @@ import (
 
 func TestPathsAreRelativeToTheSettingsFileDespiteCopiesInTheWorkingDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, file := range []string{"ca", "access", "data/notes"} {
+	for _, file := range []string{"ca", "etc/ca", "access", "etc/access", "data/notes", "etc/data/identity"} {
 		clitest.WriteText(t, file, "")
 	}
 	clitest.WriteText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\noperators: admin\naccess: access\n")
@@ -23,15 +23,25 @@ func TestPathsAreRelativeToTheSettingsFileDespiteCopiesInTheWorkingDirectory(t *
 	}
 }
 
-func TestAServerDoesNotStartWithoutTheDataInItsWorkingDirectory(t *testing.T) {
+func TestAServerDoesNotLeaveItsDataOrBackupsInTheWorkingDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	clitest.WriteText(t, "data/identity", "")
-	for file, wantRefusal := range map[string]bool{"etc/f.yaml": true, "f.yaml": false} {
-		clitest.WriteText(t, file, "directory: data\n")
+	for _, file := range []string{"data/identity", "etc/data/identity", "saved/a.backup"} {
+		clitest.WriteText(t, file, "")
+	}
+	for _, c := range []struct {
+		file, text  string
+		wantRefusal bool
+	}{
+		{"etc/f.yaml", "directory: data", true},
+		{"etc/f.yaml", "directory: new\nbackup-to: saved", true},
+		{"etc/f.yaml", "directory: new\nbackup-to: new-backups", false},
+		{"f.yaml", "directory: data\nbackup-to: saved", false},
+	} {
+		clitest.WriteText(t, c.file, c.text)
 		k, _ := serveParser(t)
-		_, err := k.Parse([]string{"serve", "--config", file})
-		if got := strings.Contains(fmt.Sprint(err), "write the whole path"); got != wantRefusal || !got && err != nil {
-			t.Errorf("%s: got %v, want a refusal: %t", file, err, wantRefusal)
+		_, err := k.Parse([]string{"serve", "--config", c.file})
+		if got := strings.Contains(fmt.Sprint(err), "write the whole path"); got != c.wantRefusal || !got && err != nil {
+			t.Errorf("%+v: got %v", c, err)
 		}
 	}
 }
