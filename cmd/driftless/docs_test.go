@@ -225,8 +225,9 @@ which overrides the file. Restart the server to apply a change.
 - Write [durations and sizes](commands.md#durations-and-sizes) with units, as in ´7d´ and ´2GiB´.
 - Paths in the configuration file are relative to the file's directory, and ´~/´ is the home directory. If a relative
   path exists only in the working directory, or has a server's data there, the server refuses to start.
-- ´null´ leaves a setting unset, except for ´operators´ and ´peer-name´. Leaving those two unset would admit everyone, so
-  they treat ´null´ as a literal name, which matches only a certificate named "null".
+- An empty value or ´null´ leaves a setting unset. It is an error for ´ca´, ´certificate´, ´peer-ca´, ´peer-certificate´,
+  ´peer-name´, ´operators´, ´access´ and ´backup-to´, because an unset variable in a template would turn a protection off.
+  An empty flag or variable can't override a value in the file.
 `
 
 // settingsPage returns docs/reference/settings.md.

@@ -26,8 +26,6 @@ func TestTheCheckNamesEachGapInTheProtection(t *testing.T) {
 		code            int
 		text            string
 	}{
-		{"access:", "--strict", cli.ExitUsage, "access has no value"},
-		{"", "--access=", cli.ExitOK, "access has no value"},
 		{shared, "", cli.ExitOK, "pose as a server"},
 		{shared + rules, "", cli.ExitUsage, "pose as a server"},
 		{rules, "--strict", cli.ExitOK, "names an operator"},
@@ -37,6 +35,25 @@ func TestTheCheckNamesEachGapInTheProtection(t *testing.T) {
 		file := clitest.WriteSettings(t, strings.ReplaceAll(usual+row.settings, "@", files))
 		if code, _, said := u.run("config check " + file + " " + row.flags); code != row.code || !strings.Contains(said, row.text) {
 			t.Errorf("got exit code %d and %q, want %+v", code, said, row)
+		}
+	}
+}
+
+func TestADirectoryThatHasHadAccessRulesStartsWithoutThemOnlyAfterAccessNone(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	file, rules := u.tlsSettings(clitest.NewCertificates(t), 1), filepath.Join(t.TempDir(), "rules")
+	clitest.WriteText(t, rules, "shop write shop/\n")
+	const refusal = "has been protected by access rules"
+	for i, step := range []struct{ flag, want string }{
+		{"", ""}, {"--access=" + rules, ""}, {"", refusal}, {"--access=" + rules, ""}, {"--access=none", ""}, {"", ""},
+	} {
+		// With --with-parent, a server that does start ends at once.
+		for _, command := range []string{"config check ", "serve --with-parent --config "} {
+			code, _, said := u.run(command + file + " " + step.flag)
+			if (code == cli.ExitOK) != (step.want == "") || !strings.Contains(said, step.want) {
+				t.Fatalf("step %d, %s: got exit code %d and %q, want %+v", i, command, code, said, step)
+			}
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (c *configCheck) Run(s cli.Streams) error {
 	}
 	found := c.review(false)
 	mistakes, doubts := c.certificates.MistakesAndDoubts()
-	warnings := slices.Concat(mistakes, found.mistakes, c.settingWarnings())
+	warnings := slices.Concat(mistakes, found.mistakes)
 	doubts = append(doubts, found.doubts...)
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)

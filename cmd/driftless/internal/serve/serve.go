@@ -13,8 +13,6 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
@@ -60,7 +58,6 @@ func (c *Command) Run(s cli.Streams) error {
 	defer logqueue.Flush(logger)
 	configuration, err := c.configuration(logger)
 	early := problems.New(logger) // Problems in this list are logged even if the server does not start.
-	early.ReplaceTexts(problems.Setting, c.settingWarnings())
 	if err == nil {
 		c.review(false).report(early)
 		err = c.certificates.Check(time.Now(), certificates.Unusable)
@@ -79,6 +76,7 @@ func (c *Command) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitFailed, err)
 	}
 	defer stopAdmin()
+	c.rememberRules()
 	problemsOf(running).Adopt(early)
 	if err := c.checkPeerCertificate(running); err != nil {
 		return s.Fail(cli.ExitUsage, err)
@@ -112,10 +110,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
 	go c.certificates.ReportProblems(ctx, problemsOf(running))
-	directory := datadir.At(environment.Of(&configuration.Server), c.Directory)
 	go c.keepReviewing(ctx, running)
-	c.rememberRules(directory)
-	go c.reportLostRules(ctx, directory, problemsOf(running))
 	go func() { end(running.Wait()) }()
 	go func() {
 		if err := c.join(ctx, running, configuration); err != nil {

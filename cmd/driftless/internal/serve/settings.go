@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/admin"
@@ -34,7 +35,7 @@ type Settings struct {
 	PeerAdvertise string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that peers use to reach this server, if it differs from --peer-address."`
 	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Peer addresses to use for the other servers until they connect. Needed only when every server's address has changed."`
 	Origins       []string          `group:"Addresses" placeholder:"URL,URL" help:"Web origins allowed to call the HTTP API (CORS), such as https://example.com, or * for all (default: none)."`
-	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Additional Host headers to accept on plaintext loopback ports, for example from a reverse proxy, or * for all."`
+	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Additional Host headers to accept on plaintext ports, for example from a reverse proxy, or * for all."`
 
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying clients with mutual TLS. Like all certificates, it is reloaded when the file changes."`
 	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients, and to other servers when it forwards requests."`
@@ -46,7 +47,7 @@ type Settings struct {
 	Plaintext       bool   `group:"Certificates" help:"Allow serving without TLS on an address that other machines can reach. Anyone who connects can read and write all data."`
 
 	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates allowed to change membership, transfer leadership, finalize upgrades, take snapshots, back up and restore (default: all clients). Include the servers' names."`
-	Access    string   `group:"Certificates" placeholder:"FILE" help:"File of access rules (ACLs) that specify which keys each certificate may read or write. It is reloaded when it changes. If unset, every client can use all keys."`
+	Access    string   `group:"Certificates" placeholder:"FILE" help:"File of access rules (ACLs) that specify which keys each certificate may read or write. It is reloaded when it changes. If unset or none, every client can use all keys. A server that has had rules needs none to start without them."`
 
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Minimum time without a leader before a server starts an election (default: ${default}). Use the same value on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval between heartbeats, at most a third of --election-timeout (default: a fifth). Use the same value on all servers."`
@@ -77,10 +78,7 @@ type Settings struct {
 	certificates certificates.Set       // loaded by the method configuration
 	peerPort     *certificates.PeerPort // nil unless both ports have a certificate
 	rules        *rulesReview           // loaded by the method configuration; nil without access rules
-	warnings     []string               // warnings about the configuration file
 	fromFile     map[string]string      // the file's fields that no flag or variable overrides
-	// namesAccess is set if a flag, a variable or the file mentions the setting "access", even without a value.
-	namesAccess bool
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -98,7 +96,11 @@ func (s *Settings) validate() error {
 		return errors.New("ca and certificate must be set together")
 	case len(s.Operators) > 0 && s.CA == "":
 		return errors.New("operators requires ca and certificate")
-	case s.Access != "" && len(s.Operators) == 0:
+	case slices.ContainsFunc(s.Operators, isBlank):
+		return errors.New("operators has an empty name: complete the list")
+	case s.Access == noRules && cli.Exists(noRules):
+		return errors.New("access is none, which turns the access rules off, but a file has that name: rename the file")
+	case s.rulesFile() != "" && len(s.Operators) == 0:
 		return errors.New("access requires operators, with the servers' own name, as in operators: [driftless-server, admin]")
 	case (s.PeerCertificate == "") != (s.PeerCA == ""):
 		return errors.New("peer-ca and peer-certificate must be set together")
@@ -189,7 +191,7 @@ func (s *Settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
 func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	c := &service.Config{
 		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins, Hosts: s.Hosts,
-		QuotaBytes: s.QuotaBytes, Access: s.Access,
+		QuotaBytes: s.QuotaBytes, Access: s.rulesFile(),
 		Server: server.Config{
 			Directory: s.Directory, Address: s.PeerAddress, Advertise: s.PeerAdvertise, ClientAddress: s.Advertise, Peers: map[raft.ID]string{},
 			ElectionTimeout: s.ElectionTimeout, Heartbeat: s.Heartbeat, LeaseReads: s.LeaseReads, MaxClockErrorPPM: s.ClockError,
@@ -220,7 +222,7 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	}
 	if s.Certificate != "" && s.PeerCertificate != "" {
 		s.peerPort = certificates.NewPeerPort(s.certificates[0], s.certificates[1])
-		if s.Access != "" {
+		if s.rulesFile() != "" {
 			s.peerPort.EnforceRules(s.Operators, c.TLS, c.Server.TLS)
 		}
 	}
