@@ -83,62 +83,42 @@ func TestAProgramOpensTheContextOfALocalCluster(t *testing.T) {
 	}
 }
 
-func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
+func TestAContextFollowsOnlyAClusterThatItsOwnCommandHasCreated(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 1)
-	replace := func() {
+	at, backup := address(places[0]), u.backupOf("a")
+	u.mustRun("context add staging " + at)
+	for _, create := range []string{"bootstrap", "bootstrap --once staging", "restore " + backup, "bootstrap"} {
+		u.mustRun("cluster " + create + " " + places[0])
+		u.mustRun("kv put a 1")
 		ends[0]()
 		if err := os.RemoveAll(u.disk(1)); err != nil {
 			t.Fatal(err)
 		}
 		_, ends = u.servers(1, 1)
 	}
-	at := address(places[0])
-	u.mustRun("context add prod " + at)
-	for range 2 { // who creates the next cluster knows of it
-		u.mustRun("cluster bootstrap " + places[0])
-		u.mustRun("kv put a 1")
-		replace()
-	}
-	if _, out, _ := u.run("cluster status"); !strings.Contains(out, "These were the addresses of cluster") {
-		t.Errorf("the status of a server that has lost its disk: %s", out)
-	}
-	other := user{T: t, home: t.TempDir()} // on another machine
-	other.mustRun("context add other " + at)
-	other.mustRun("cluster bootstrap " + places[0])
-	other.mustRun("kv put a 2")
+	u.expect("cluster status", cli.ExitFailed, "These were the addresses of cluster")
+	other := user{T: t, home: t.TempDir()} // This user works on another machine.
+	other.mustRun("context add prod " + at)
+	other.mustRun("cluster bootstrap --once prod " + places[0])
+	other.mustRun("kv put a precious")
+	u.mustRun("cluster bootstrap --once prod " + places[0]) // It finds the cluster there, and so must not move the pin.
 
-	if code, _, said := u.run("kv cas a 1 3"); code != cli.ExitRefused || !strings.Contains(said, "instead of cluster") {
-		t.Errorf("with another cluster at the address a revision of the old one counts: exit code %d, %s", code, said)
+	wayOut := "context add staging " + at
+	for _, line := range []string{
+		"kv put a 2", "kv cas a 1 2", "kv del --prefix a --yes", "kv revert --all --yes " + backup,
+		"kv get a", "kv get a --stale 0", "kv list", "kv export", "kv watch", "kv watch --after 0", "lock b -- " + os.Args[0],
+		"cluster remove 1", "cluster remove --above 1", "cluster transfer", "cluster snapshot", "cluster finalize-upgrade",
+		"cluster promote 1", "cluster backup -", "explain --cluster --save -",
+	} {
+		u.expect(line, cli.ExitRefused, wayOut)
 	}
-	if value := u.mustRun("kv get a"); value != "2" {
-		t.Errorf("the key is %q", value)
-	}
-	u.mustRun("kv cas a 1 3") // as was read there
-}
-
-// Without a cluster, a context would accept any that answers at one of its other addresses.
-func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	u := newUser(t)
-	places, _ := u.servers(1, 1)
-	other := user{T: t, home: t.TempDir()}
-	pin := func(u user) string { return filepath.Join(u.home, "driftless", "contexts", "prod.cluster") }
-	for _, u := range []user{*u, other} {
-		u.mustRun("context add prod " + address(places[0]))
-		if err := os.WriteFile(pin(u), []byte("7\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	u.mustRun("cluster bootstrap " + places[0])
-	other.expect("kv cas a 1 3", cli.ExitRefused, "instead of cluster")
-	created, _ := os.ReadFile(pin(*u))
-	switched, _ := os.ReadFile(pin(other))
-	if number, _, _ := strings.Cut(string(created), "\n"); len(number) != 16 || string(switched) != string(created) {
-		t.Errorf("the contexts are bound to %q and %q", created, switched)
+	u.expect("cluster status", cli.ExitFailed, "context add")
+	u.mustRun(wayOut)
+	if got, want := u.mustRun("kv list"), "a\tprecious"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -181,28 +161,6 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 			t.Errorf("%s: %+v, %v; want cluster %d", name, now, err, c.want)
 		}
 	}
-}
-
-func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	u := newUser(t)
-	places, ends := u.servers(1, 2)
-	u.mustRun("context add prod " + address(places[0]))
-	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
-	u.awaitVoters(2)
-	u.mustRun("context add prod " + address(places[0])) // the next command finds the addresses of all members
-	u.mustRun("kv put a 1")
-	ends[0]()
-	if err := os.RemoveAll(u.disk(1)); err != nil {
-		t.Fatal(err)
-	}
-	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", addressOf(u.port+3), "--segment-bytes", testSegmentBytes)
-	u.awaitListener(address(places[0]))
-	other := user{T: t, home: t.TempDir()}
-	other.mustRun("context add test " + address(places[0]))
-	other.mustRun("cluster bootstrap " + places[0])
-	u.expect("kv put order paid", cli.ExitRefused, "still answers at "+address(places[1]))
 }
 
 func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {

@@ -2,11 +2,9 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -47,50 +45,18 @@ func TestTheLeaderOfAnotherClusterDoesNotMakeTheContextsClusterHealthy(t *testin
 }
 
 // addPinned adds the context prod, bound to cluster 9.
-func (u *user) addPinned(t *testing.T, servers, members []string) *connect.Context {
+func (u *user) addPinned(t *testing.T, servers []string) {
 	t.Setenv("XDG_STATE_HOME", u.home)
-	known := &connect.Context{Context: contexts.Context{Name: "prod", Servers: servers, Members: members}}
-	if err := errors.Join(known.Save(), connect.UseContext("prod"), known.WritePin(9, members)); err != nil {
+	known := &connect.Context{Context: contexts.Context{Name: "prod", Servers: servers}}
+	if err := errors.Join(known.Save(), connect.UseContext("prod"), known.WritePin(9, nil)); err != nil {
 		t.Fatal(err)
-	}
-	known.Cluster = 9
-	return known
-}
-
-// A slowMember lets a command's time run out while it is asked first, and answers from then on.
-type slowMember struct {
-	scripted.Fixed
-	asked  atomic.Bool
-	expire func()
-}
-
-func (l *slowMember) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
-	if !l.asked.Swap(true) {
-		<-ctx.Done()
-		l.expire()
-		return nil, ctx.Err()
-	}
-	return l.Fixed.Status(ctx, r)
-}
-
-func TestAContextStaysWithAClusterThatAnswersTooLateForTheCommand(t *testing.T) {
-	u := newUser(t)
-	first, c := scripted.ServeFixed(t, 1)
-	second, _ := scripted.ServeFixed(t, 1)
-	ctx, expire := context.WithCancel(t.Context())
-	defer expire()
-	late := &slowMember{expire: expire}
-	late.Answer.Store(&api.StatusResponse{Cluster: 9})
-	known := u.addPinned(t, []string{first[0], second[0], scripted.Serve(t, late)}, nil)
-	if err := known.SwitchToSuccessor(ctx, cli.Streams{Err: os.Stderr}, c, false); err != nil || known.Cluster != 9 {
-		t.Errorf("the context is for cluster %d, want 9; error: %v", known.Cluster, err)
 	}
 }
 
 func TestARolloutDoesNotRelyOnTheStatusOfAnotherCluster(t *testing.T) {
 	u := newUser(t)
 	reused, _ := scripted.ServeFixed(t, 1)
-	u.addPinned(t, []string{reused[0], u.serveLeaderless()}, nil)
+	u.addPinned(t, []string{reused[0], u.serveLeaderless()})
 	if now, err := kubernetes.CurrentStatus(t.Context()); err == nil {
 		t.Errorf("got the status of cluster %s", now.Cluster)
 	}
@@ -109,7 +75,7 @@ func TestAnotherClusterInTheContextDoesNotHideThatANamedServerIsAMember(t *testi
 	one.Answer.Store(&api.StatusResponse{Cluster: 9, Id: 1, Role: "leader", Leader: 1, Members: members})
 	two.Answer.Store(&api.StatusResponse{Cluster: 9, Id: 2, Role: "follower", Leader: 1, Members: members})
 	reused := scripted.Serve(t, foreign)
-	u.addPinned(t, []string{reused, reused, reused, members[0].GetClientAddress()}, nil)
+	u.addPinned(t, []string{reused, reused, reused, members[0].GetClientAddress()})
 	u.expect("cluster bootstrap 1="+members[2].GetClientAddress(), cli.ExitRefused, "server 3 of cluster "+wording.ClusterName(9))
 }
 

@@ -52,7 +52,8 @@ func (t Target) StatusIn(replies clusterview.Replies) (*clusterview.Status, erro
 		now.Warnings = append(now.Warnings, fmt.Sprintf("These were the addresses of cluster %s: "+
 			"check that the servers have their disks before you create another.", wording.ClusterName(t.Cluster)))
 	} else if doubt := t.DoubtAbout(replies); doubt != "" {
-		now.Warnings = append(now.Warnings, "This may be the wrong cluster: "+doubt+".")
+		now.Warnings = append(now.Warnings, "This may be the wrong cluster: "+doubt+
+			". Name the servers that you mean with 'driftless context add'.")
 	}
 	return now, nil
 }

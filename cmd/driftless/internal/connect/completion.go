@@ -20,8 +20,7 @@ const (
 	completionsMax = 2000
 )
 
-// askQuietly returns what a function finds in the cluster, or nil. Unlike a command it never switches the context to
-// another cluster, since the user would not see the notice.
+// askQuietly returns what a function finds in the cluster, or nil.
 func (t *Flags) askQuietly(find func(context.Context, *client.Client, *Context) []string) []string {
 	known, err := LoadContext(t.Context)
 	if err != nil {

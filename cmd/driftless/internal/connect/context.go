@@ -124,8 +124,7 @@ func (c *Context) unpinCluster() error {
 }
 
 // PinCreatedCluster pins the command's context to a cluster that was just created at most of the context's addresses,
-// unless the context's old cluster still responds. If this fails, [Context.SwitchToSuccessor] makes the same decision
-// in a later command, but only while the new cluster's servers are running.
+// unless the context's old cluster still responds. If this fails, later commands are refused, and name the way out.
 func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, cluster uint64) {
 	c, err := LoadContext(t.Context)
 	if err != nil || c.Cluster == 0 {
@@ -145,37 +144,26 @@ func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, clus
 	}
 }
 
-// SwitchToSuccessor switches a context to the cluster that has replaced the context's cluster, as after a restore: see
-// [Context.Successor]. The argument revision says that the command names a revision. That revision belongs to the old
-// cluster, so the command that causes the switch is refused.
-func (c *Context) SwitchToSuccessor(ctx context.Context, s cli.Streams, from *client.Client, revision bool) error {
-	if c.Cluster == 0 || c.Directory != "" {
-		return nil
+// describeReplacement explains why a pinned context is refused, and names the way out, if its servers belong to another
+// cluster. Otherwise it returns "". The context never follows by itself, because a restored cluster looks the same as a
+// forwarded port that now leads to production.
+func (c *Context) describeReplacement(ctx context.Context, from *client.Client) string {
+	if c.Cluster == 0 {
+		return ""
 	}
-	successor := c.Successor(ctx, from)
-	if successor == 0 {
-		return nil
+	other := c.Successor(ctx, from)
+	if other == 0 {
+		return ""
 	}
-	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", wording.ClusterName(successor), c.Name, wording.ClusterName(c.Cluster))
-	// The context may list only some of the old members, whose machines were reused for the new cluster, so look for
-	// the other members too. The switch is permanent, so a member must not count as gone merely because the command has
-	// run out of time to ask it.
-	ctx = context.WithoutCancel(ctx)
-	if address, own := findMember(ctx, from, c.Cluster, slices.Concat(c.Servers, c.Members)); own != nil {
-		if slices.Contains(c.Servers, address) {
-			return nil // The old cluster's server was only slow to respond.
+	words := slices.Concat([]string{"driftless context add", c.Name}, c.Servers)
+	for _, file := range [][2]string{{"--ca", c.CA}, {"--certificate", c.Certificate}, {"--key", c.Key}} {
+		if file[1] != "" {
+			words = append(words, file[0], cli.ShellQuote(file[1]))
 		}
-		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
 	}
-	c.Cluster, c.Members = successor, c.memberAddresses(ctx, from, successor)
-	if err := c.WritePin(c.Cluster, c.Members); err != nil {
-		return err
-	}
-	if revision {
-		return errors.New(message + ": nothing was done, because revisions of the old cluster are not valid there: read the key again")
-	}
-	fmt.Fprintln(s.Err, "driftless: "+message)
-	return nil
+	return fmt.Sprintf("the servers of %s now belong to cluster %s instead of cluster %s: check where its addresses lead, "+
+		"and only if you mean that cluster, as after a restore, run:\n  %s",
+		c.Name, wording.ClusterName(other), wording.ClusterName(c.Cluster), strings.Join(words, " "))
 }
 
 // Successor returns the ID of the cluster that a majority of the context's servers belong to. It returns 0 if there is

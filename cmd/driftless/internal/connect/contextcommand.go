@@ -107,7 +107,7 @@ func (c *contextUseCommand) Run(s cli.Streams) error {
 
 type contextAddCommand struct {
 	Name        string   `arg:"" help:"Name of the context: up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
-	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the servers. One is enough, but more allow failover. The context is pinned to the first cluster that it reaches."`
+	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the servers. One is enough, but more allow failover. The context is pinned to the first cluster that it reaches, and refuses any other until you add it again."`
 	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying the servers."`
 	Certificate string   `placeholder:"FILE" help:"Client certificate for mutual TLS."`
 	Key         string   `placeholder:"FILE" help:"Private key for --certificate, if it is in a separate file."`

@@ -1,7 +1,7 @@
 // Package connect leads a command to its cluster: it has the common flags, the contexts, and `driftless context`.
 //
-// A context is bound to the cluster that it is first used with. It changes to another only if that has taken over most
-// of its addresses, and no member of its own answers any more.
+// A context is pinned to the cluster that it is first used with, and the servers of any other cluster refuse its requests.
+// Only a command that creates a cluster at the context's addresses moves the pin.
 package connect
 
 import (
@@ -49,8 +49,6 @@ type Needs struct {
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
 	// Progress says how far a slow command is. It is called concurrently, with a status that is empty at first.
 	Progress func(*clusterview.Status) meter.Step
-	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
-	HasRevision bool
 	// Interrupted is cancelled by Ctrl-C. A command that connects twice sets it, so that no signal is lost between the
 	// connections.
 	Interrupted context.Context
@@ -123,19 +121,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 		return s.Fail(cli.ExitUsage, err)
 	}
 	defer func() { _ = c.Close() }() // no request is in flight
-	if remembered := known.Cluster; remembered != 0 {
-		if err := known.SwitchToSuccessor(ctx, s, c, t.HasRevision); err != nil {
-			return s.Fail(cli.ExitRefused, err)
-		}
-		if known.Cluster != remembered {
-			_ = c.Close() // This client accepts only the old cluster.
-			c, err = t.client(known)
-			if err != nil {
-				return s.Fail(cli.ExitUsage, err)
-			}
-		}
-	}
-	return t.runRequests(interrupted, s, known, func() error {
+	return t.runRequests(interrupted, s, c, known, func() error {
 		err := operator.UntilBootstrapped(ctx, func() error { return do(ctx, c, known) })
 		if err == nil {
 			known.PinCluster(interrupted, c)
@@ -145,7 +131,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 }
 
 // runRequests runs a command's requests and reports their error, with its cause if the cluster is unwell.
-func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *Context, do func() error) error {
+func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, c *client.Client, known *Context, do func() error) error {
 	stop := t.diagnoseWhileWaiting(s, known)
 	err := do()
 	cause := stop()
@@ -166,7 +152,7 @@ func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *C
 	if reported || !errors.Is(err, cli.ExitError(cli.ExitRefused)) && !errors.Is(err, cli.ExitError(cli.ExitUnknown)) {
 		return err
 	}
-	for _, line := range append(known.CertificateWarnings(), cause) {
+	for _, line := range append(known.CertificateWarnings(), cmp.Or(known.describeReplacement(interrupted, c), cause)) {
 		if line != "" {
 			fmt.Fprintln(s.Err, "driftless: "+line)
 		}

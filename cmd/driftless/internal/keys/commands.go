@@ -240,7 +240,6 @@ func (p *casCommand) Run(s cli.Streams) error {
 	if unintended && p.Expected != 0 { // The revision shows that the caller knows the value that is replaced.
 		fmt.Fprintln(s.Err, "driftless: "+emptyValueWarning)
 	}
-	p.HasRevision = p.Expected != 0
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)
 		if err != nil {

@@ -79,7 +79,6 @@ func (t *transactCommand) Run(s cli.Streams) error {
 	if err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	t.HasRevision = slices.ContainsFunc(conditions, func(c client.Condition) bool { return c.Revision != 0 })
 	return t.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		switch done, err := c.Transact(ctx, conditions, changes...); {
 		case err != nil:
@@ -143,7 +142,6 @@ func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) 
 }
 
 func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
-	d.HasRevision = true
 	if revision == 0 {
 		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, but an existing key has a revision of at least 1"))
 	}
@@ -170,7 +168,6 @@ type renewCommand struct {
 
 // Run renews a key.
 func (r *renewCommand) Run(s cli.Streams) error {
-	r.HasRevision = r.Revision != 0
 	return r.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		renewed, err := c.Renew(ctx, r.Key, r.Revision)
 		if err != nil {

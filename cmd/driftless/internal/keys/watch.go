@@ -39,7 +39,7 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 		after = *w.After
 	}
 	which := connect.Flags{Context: w.Context, Proxy: w.Proxy}
-	which.Needs = connect.Needs{Endless: true, HasRevision: w.After != nil && after != 0, Interrupted: interrupted}
+	which.Needs = connect.Needs{Endless: true, Interrupted: interrupted}
 	if w.Cluster != "" {
 		var err error
 		which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64)
