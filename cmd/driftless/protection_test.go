@@ -21,16 +21,18 @@ func TestTheCheckNamesEachGapInTheProtection(t *testing.T) {
 	clitest.WriteText(t, filepath.Join(files, "rules"), "shop write shop/\nadmin read a/\nspiffe://shop read a/\n")
 	const usual = "directory: @/data\nca: @/ca.pem\ncertificate: @/server.pem\noperators: driftless-server,admin\n"
 	const rules, shared = "access: @/rules\n", "peer-ca: @/copy.pem\npeer-certificate: @/server.pem\n"
+	const separate = "peer-ca: @/peer-ca.pem\npeer-certificate: @/peer.pem\n"
 	for _, row := range []struct {
 		settings, flags string
 		code            int
 		text            string
 	}{
-		{shared, "", cli.ExitOK, "pose as a server"},
+		{shared, "", cli.ExitUsage, "pose as a server"},
 		{shared + rules, "", cli.ExitUsage, "pose as a server"},
-		{rules, "--strict", cli.ExitOK, "names an operator"},
-		{rules, "--strict", cli.ExitOK, "names a URI"},
-		{rules + "plaintext: true\npeer-address: 10.0.0.1:7300", "--strict", cli.ExitUsage, "can act as a member"},
+		{separate + rules, "--strict", cli.ExitOK, "names an operator"},
+		{separate + rules, "--strict", cli.ExitOK, "names a URI"},
+		{rules, "", cli.ExitUsage, "access requires peer-ca"},
+		{"access: none", "--strict", cli.ExitOK, ""},
 	} {
 		file := clitest.WriteSettings(t, strings.ReplaceAll(usual+row.settings, "@", files))
 		if code, _, said := u.run("config check " + file + " " + row.flags); code != row.code || !strings.Contains(said, row.text) {

@@ -6,133 +6,93 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/access"
 )
 
-// Anyone whom the peer port accepts can read and change everything, so this file asks one question: would the peer port
-// accept a certificate that the client port accepts? For most hierarchies of CAs, the server's own files give the
-// answer. But the files can't show which CA signs the applications' certificates, or an intermediate CA that appears in
-// none of the files. So under access rules, both ports also examine the certificates that are presented to them.
+// Anyone whom the peer port accepts can read and change everything, so no application's certificate may be valid there.
+// For most hierarchies of CAs, the server's own files show whether one could be, and the server then does not start.
+// But the files may change while it runs, and may lack an intermediate CA that links the two hierarchies. So the ports
+// also examine each certificate that is presented to them.
 
-// A PeerPort keeps applications from the peer port of a server that has certificates for both of its ports.
-type PeerPort struct {
-	clients, peers InUse
-	name           string // the peer-name, or empty
-	hasRules       bool
-	operators      []string
+// Ports are the certificates of a server that has one for each port.
+type Ports struct{ Clients, Peers InUse }
 
-	// Each port keeps the last presented chain which showed that the peer port could accept a client's certificate.
-	// Risks checks that chain again with the current files.
-	atClientPort, atPeerPort atomic.Pointer[[]*x509.Certificate]
-}
+func (p *Ports) hasPeerName() bool { return p.Peers.renewal.files.Name != "" }
 
-// NewPeerPort returns the peer port of a server without access rules.
-func NewPeerPort(clients, peers InUse) *PeerPort {
-	return &PeerPort{clients: clients, peers: peers, name: peers.renewal.files.Name}
-}
-
-// EnforceRules adds the checks for access rules to the TLS settings of both ports, before their first use.
-func (p *PeerPort) EnforceRules(operators []string, forClients, forPeers *tls.Config) {
-	p.hasRules, p.operators = true, operators
-	observe(forClients, func(presented []*x509.Certificate) {
-		if p.acceptsApplication(presented) {
-			p.atClientPort.Store(&presented)
-		}
-	})
-	accepting := p.peers.Reloader.ServerConfig()
-	forPeers.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil }
-	for _, settings := range []*tls.Config{accepting, forPeers} {
-		observe(settings, func(presented []*x509.Certificate) {
-			if p.name == "" && p.trustsClientCA(presented[1:]) {
-				p.atPeerPort.Store(&presented)
-			}
-		})
+// CheckOverlap returns an error if there is no peer-name, and the CAs of both ports vouch for some certificate in the
+// server's files. All of those certificates are public, so a client could add any of them to its chain.
+func (p *Ports) CheckOverlap() error {
+	if p == nil || p.hasPeerName() {
+		return nil
 	}
+	known := slices.Concat(p.Clients.all(), p.Peers.all())
+	for _, one := range known {
+		if p.Peers.trusts(one, known) && p.Clients.trusts(one, known) {
+			return fmt.Errorf("ca (%s) and peer-ca (%s) both vouch for %q, so a client could pose as a server: use two "+
+				"unrelated CAs, or set peer-name", p.Clients.AuthorityFile, p.Peers.AuthorityFile, one.Subject)
+		}
+	}
+	return nil
 }
 
-// observe shows a function each chain that a reloader's TLS settings have accepted. Such a chain is never empty.
-func observe(settings *tls.Config, see func(presented []*x509.Certificate)) {
+// Separate makes the TLS settings of the two ports refuse a certificate that would be both an application's and a
+// member's. It must be called before their first use.
+func (p *Ports) Separate(operators []string, forClients, forPeers *tls.Config) {
+	if p.hasPeerName() {
+		alsoCheck(forClients, func(presented []*x509.Certificate) error { return p.checkClient(presented, operators) })
+		return
+	}
+	accepting := p.Peers.Reloader.ServerConfig()
+	forPeers.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil }
+	alsoCheck(accepting, p.checkPeer)
+	alsoCheck(forPeers, p.checkPeer)
+}
+
+// checkPeer refuses a peer whose certificate comes from a CA of the clients.
+func (p *Ports) checkPeer(presented []*x509.Certificate) error {
+	if p.Clients.trusts(presented[0], slices.Concat(presented[1:], p.Clients.all(), p.Peers.all())) {
+		return fmt.Errorf("the certificate of %s is not accepted from a peer, because ca vouches for it too: use two "+
+			"unrelated CAs, or set peer-name", presented[0].Subject)
+	}
+	return nil
+}
+
+// checkClient refuses an application whose certificate is a member's, so that this mistake of a CA can't stay in use.
+// A server may use one certificate for both ports, so it differs from an application only if it is among the operators.
+func (p *Ports) checkClient(presented []*x509.Certificate, operators []string) error {
+	own, _ := p.Clients.Reloader.InUse()
+	if access.IsOperator(own, operators) && !access.IsOperator(presented[0], operators) &&
+		p.Peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil {
+		return fmt.Errorf("the certificate of %s is not accepted from an application, because it could pose as a server: "+
+			"set a peer-name that only the peer certificates contain", presented[0].Subject)
+	}
+	return nil
+}
+
+// alsoCheck adds a check of each chain that a reloader's TLS settings have accepted. Such a chain is never empty.
+func alsoCheck(settings *tls.Config, check func(presented []*x509.Certificate) error) {
 	verify := settings.VerifyConnection
 	settings.VerifyConnection = func(state tls.ConnectionState) error {
-		err := verify(state)
-		if err == nil {
-			see(state.PeerCertificates)
+		if err := verify(state); err != nil {
+			return err
 		}
-		return err
+		return check(state.PeerCertificates)
 	}
 }
 
-// AcceptsEveryClient reports whether there is no peer-name, and a CA of the clients is also a CA of the peers or was
-// issued by a CA of the peers.
-func (p *PeerPort) AcceptsEveryClient() bool {
-	if p == nil || p.name != "" {
-		return false
-	}
-	_, ofClients := p.clients.Reloader.InUse()
-	return slices.ContainsFunc(ofClients, func(ca *x509.Certificate) bool { return p.peers.trusts(ca, nil) })
+// all returns every certificate in the files, beginning with the CAs.
+func (c *InUse) all() []*x509.Certificate {
+	own, authorities := c.Reloader.InUse()
+	return append(slices.Concat(authorities, c.presentedIssuers()), own)
 }
 
-// Risks warns of the ways in which an application could pose as a member. A risk counts as a doubt rather than a
-// mistake if, as far as the server knows, no application could gain access to data through it.
-func (p *PeerPort) Risks() (mistakes, doubts []string) {
-	if p == nil || p.AcceptsEveryClient() {
-		return nil, nil
-	}
-	ofServer, _ := p.clients.Reloader.InUse()
-	sharesCA := p.peers.trusts(ofServer, p.intermediates()) || p.trustsClientCA(nil)
-	if seen := p.atPeerPort.Load(); seen != nil {
-		sharesCA = sharesCA || p.trustsClientCA((*seen)[1:])
-	}
-	risk := fmt.Sprintf("a CA in %s also vouches for certificates of the client port, so an "+
-		"application could pose as a member: set peer-name, or use a CA that signs only peers", p.peers.AuthorityFile)
-	switch {
-	case !sharesCA || p.name != "":
-	case p.hasRules:
-		mistakes = []string{risk}
-	default:
-		doubts = []string{risk}
-	}
-	if seen := p.atClientPort.Load(); seen != nil && len(mistakes) == 0 && p.acceptsApplication(*seen) {
-		mistakes = append(mistakes, fmt.Sprintf("the peer port would accept the certificate of the application %q, "+
-			"which could bypass the access rules: set a peer-name that only the peer certificates contain",
-			append(access.NamesOf((*seen)[0]), "")[0]))
-	}
-	return mistakes, doubts
-}
-
-// acceptsApplication reports whether the peer port would accept a chain that a client has presented. The servers are
-// among the operators, and may use one certificate for both ports.
-func (p *PeerPort) acceptsApplication(presented []*x509.Certificate) bool {
-	return !access.IsOperator(presented[0], p.operators) &&
-		p.peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil
-}
-
-// trustsClientCA reports whether a chain leads from a CA of the clients to a CA of the peers. The chain may use the
-// certificates in the server's files and the certificates in further.
-func (p *PeerPort) trustsClientCA(further []*x509.Certificate) bool {
-	_, ofClients := p.clients.Reloader.InUse()
-	known := slices.Concat(p.intermediates(), further)
-	return slices.ContainsFunc(known, func(ca *x509.Certificate) bool { // A cross-signed CA has several certificates.
-		return hasKeyOf(ofClients, ca) && p.peers.trusts(ca, known)
-	})
-}
-
-// intermediates returns the certificates that a client could add to its chain. They are all public.
-func (p *PeerPort) intermediates() []*x509.Certificate {
-	_, ofClients := p.clients.Reloader.InUse()
-	return slices.Concat(ofClients, p.clients.presentedIssuers(), p.peers.presentedIssuers())
-}
-
-// trusts reports whether a certificate is one of the trusted CAs, or leads to one.
+// trusts reports whether a certificate has the key of a trusted CA, or leads to one.
 func (c *InUse) trusts(one *x509.Certificate, intermediates []*x509.Certificate) bool {
 	_, authorities := c.Reloader.InUse()
-	return hasKeyOf(authorities, one) || chainOf(one, slices.Clone(intermediates), authorities).authority != nil
-}
-
-func hasKeyOf(all []*x509.Certificate, one *x509.Certificate) bool {
-	return slices.ContainsFunc(all, func(c *x509.Certificate) bool {
-		return bytes.Equal(c.RawSubjectPublicKeyInfo, one.RawSubjectPublicKeyInfo)
-	})
+	hasSameKey := func(ca *x509.Certificate) bool {
+		return bytes.Equal(ca.RawSubjectPublicKeyInfo, one.RawSubjectPublicKeyInfo)
+	}
+	return slices.ContainsFunc(authorities, hasSameKey) ||
+		chainOf(one, slices.Clone(intermediates), authorities).authority != nil
 }

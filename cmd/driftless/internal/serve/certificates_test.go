@@ -64,7 +64,8 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeCertificate(t, "server", "127.0.0.2", "*.peers.svc")
 	writeCertificate(t, "peer", "peers.svc")
-	clitest.WriteText(t, "both.pem", clitest.ReadText(t, "peer-ca.pem")+clitest.ReadText(t, "server-ca.pem"))
+	writeCertificate(t, "foreign")
+	clitest.WriteText(t, "both.pem", clitest.ReadText(t, "foreign-ca.pem")+clitest.ReadText(t, "server-ca.pem"))
 	const usual = "--directory=d --ca=server-ca.pem --certificate=server.pem --peer-ca=peer-ca.pem --peer-certificate=peer.pem "
 	for name, row := range map[string]struct{ flags, want string }{
 		"its own address":   {flags: "--address=127.0.0.2:1"},
@@ -74,8 +75,8 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		"another address":   {"--address=127.0.0.3:1", "is for *.peers.svc, 127.0.0.2, so clients that connect to 127.0.0.3"},
 		"another name":      {"--address=127.0.0.2:1 --advertise=store:1", "connect to store"},
 		"another peer-name": {"--peer-name=others.svc", "peer-name others.svc"},
-		"another ca":        {"--certificate=peer.pem", "peer.pem is not signed by a CA in server-ca.pem"},
-		"another peer-ca":   {"--peer-certificate=server.pem", "server.pem is not signed by a CA in peer-ca.pem"},
+		"another ca":        {"--certificate=foreign.pem", "foreign.pem is not signed by a CA in server-ca.pem"},
+		"another peer-ca":   {"--peer-certificate=foreign.pem", "foreign.pem is not signed by a CA in peer-ca.pem"},
 	} {
 		s := parseServe(t, strings.Fields(usual+row.flags)...)
 		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {

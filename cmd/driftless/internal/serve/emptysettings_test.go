@@ -64,7 +64,8 @@ func TestAnEmptyFlagOrVariableDoesNotOverrideTheFile(t *testing.T) {
 
 func TestAccessNoneNeverHidesAFileOfThatName(t *testing.T) {
 	t.Chdir(t.TempDir())
-	clitest.WriteText(t, "etc/f.yaml", "directory: d\nca: a\ncertificate: b\noperators: admin\naccess: none\n")
+	clitest.WriteText(t, "etc/f.yaml",
+		"directory: d\nca: a\ncertificate: b\npeer-ca: c\npeer-certificate: e\noperators: admin\naccess: none\n")
 	if got := parseServe(t, "--config", "etc/f.yaml").rulesFile(); got != "" {
 		t.Errorf("got the rules %q, want none", got)
 	}

@@ -93,12 +93,16 @@ func (p *pki) load(peer, flags string) protectedServer {
 	return protectedServer{s, config}
 }
 
-func (s protectedServer) peerPortAccepts(chain []*x509.Certificate) bool {
+// expectAsPeer checks whether the server takes the holder of a chain for a peer, both when it accepts and when it dials.
+func (s protectedServer) expectAsPeer(t *testing.T, chain []*x509.Certificate, want bool) {
+	t.Helper()
 	accepting, _ := s.config.Server.TLS.GetConfigForClient(nil)
-	return accepting.VerifyConnection(tls.ConnectionState{PeerCertificates: chain}) == nil
+	for role, settings := range map[string]*tls.Config{"accepting": accepting, "dialling": s.config.Server.TLS} {
+		if err := settings.VerifyConnection(tls.ConnectionState{PeerCertificates: chain}); (err == nil) != want {
+			t.Errorf("%s %s: got %v, want a peer: %t", role, chain[0].Subject, err, want)
+		}
+	}
 }
-
-func (s protectedServer) mistakes() string { return strings.Join(s.review(true).mistakes, "\n") }
 
 func TestAWildcardDoesNotSatisfyThePeerName(t *testing.T) {
 	p := newPKI(t)
@@ -109,10 +113,7 @@ func TestAWildcardDoesNotSatisfyThePeerName(t *testing.T) {
 	for _, rules := range []string{"", withRules} {
 		s := p.load("both", oneCA+rules)
 		for presented, want := range map[string]bool{"exact": true, "both": true, "wild": false} {
-			dials := s.config.Server.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: p.chains[presented]}) == nil
-			if accepts := s.peerPortAccepts(p.chains[presented]); accepts != want || dials != want {
-				t.Errorf("%s%s: got %t when accepting and %t when dialling, want %t", presented, rules, accepts, dials, want)
-			}
+			s.expectAsPeer(t, p.chains[presented], want)
 		}
 	}
 	for flags, want := range map[string]string{
@@ -127,55 +128,80 @@ func TestAWildcardDoesNotSatisfyThePeerName(t *testing.T) {
 	}
 }
 
-func TestAServerWarnsIfItsFilesLetApplicationsPoseAsMembers(t *testing.T) {
+func TestAServerDoesNotStartIfTheCAsOfItsPortsOverlap(t *testing.T) {
 	p := newPKI(t)
-	const named = " --peer-name=peers.apps.svc"
-	for name, row := range map[string]struct{ ca, serverBy, peerCA, peerBy, host, flags, want string }{
-		"peer-ca is below ca":    {"root", "issuing", "issuing", "issuing", "a", withRules, "set peer-name"},
-		"ca is far below":        {"issuing", "issuing", "root", "root", "a", withRules, "set peer-name"},
-		"only a peer shows that": {"issuing", "other", "root", "issuing", "a", withRules, "set peer-name"},
-		"no rules to bypass":     {"root", "issuing", "issuing", "issuing", "a", "", ""},
-		"a CA for peers alone":   {"root", "issuing", "sibling", "sibling", "a", withRules, ""},
-		"a peer-name":            {"root", "issuing", "issuing", "issuing", "peers.apps.svc", withRules + named, ""},
+	clitest.WriteText(t, "copy.crt", clitest.ReadText(t, "root.crt"))
+	clitest.WriteText(t, "bundle.crt", clitest.ReadText(t, "other.crt")+clitest.ReadText(t, "root.crt"))
+	for name, row := range map[string]struct {
+		ca, serverBy, peerCA, peerBy string
+		overlaps                     bool
+	}{
+		"one file":               {"root", "root", "root", "root", true},
+		"a copy":                 {"root", "root", "copy", "root", true},
+		"a bundle":               {"root", "root", "bundle", "other", true},
+		"peer-ca is below ca":    {"root", "issuing", "sibling", "sibling", true},
+		"ca is far below":        {"issuing", "issuing", "root", "root", true},
+		"only a peer shows that": {"issuing", "other", "root", "issuing", true},
+		"two roots":              {"root", "issuing", "other", "other", false},
+		"two CAs below one root": {"issuing", "issuing", "sibling", "sibling", false},
 	} {
 		p.issue("server", row.serverBy)
-		p.issue("peer", row.peerBy, row.host)
-		s := p.load("peer", "--ca="+row.ca+".crt --peer-ca="+row.peerCA+".crt"+row.flags)
-		got := strings.Join(s.review(false).mistakes, "\n")
-		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", name, got, row.want)
-		}
-	}
-}
-
-func TestAServerWarnsOnceAClientPresentsACertificateThatThePeerPortWouldAccept(t *testing.T) {
-	p := newPKI(t)
-	p.issue("server", "issuing", "peers.apps.svc")
-	p.issue("peer", "sibling", "peers.apps.svc")
-	p.issue("shop", "sibling", "peers.apps.svc")
-	p.issue("wild", "issuing", "*.apps.svc")
-	for _, flags := range []string{oneCA, "--ca=root.crt --peer-ca=sibling.crt"} {
-		for client, want := range map[string]bool{"shop": true, "server": false, "wild": false} {
-			s := p.load("peer", flags+withRules)
-			err := s.config.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: p.chains[client]})
-			if got := s.mistakes(); err != nil || (got != "") != want {
-				t.Errorf("%s, %s: got %q and %v, want a warning: %t", flags, client, got, err, want)
+		p.issue("peer", row.peerBy, "peers.apps.svc")
+		files := "--directory=d --certificate=server.pem --peer-certificate=peer.pem " +
+			"--ca=" + row.ca + ".crt --peer-ca=" + row.peerCA + ".crt"
+		for flags, want := range map[string]bool{"": row.overlaps, withRules: row.overlaps, " --peer-name=peers.apps.svc": false} {
+			_, err := parseServe(t, strings.Fields(files+flags)...).configuration(slog.New(slog.DiscardHandler))
+			if (err != nil) != want || want && !strings.Contains(err.Error(), "set peer-name") {
+				t.Errorf("%s%s: got %v, want a refusal: %t", name, flags, err, want)
 			}
 		}
 	}
 }
 
-func TestAServerWarnsOnceAChainAtThePeerPortLinksTheCAs(t *testing.T) {
+func TestTheClientPortRefusesAnApplicationThatHasThePeerName(t *testing.T) {
+	p := newPKI(t)
+	p.issue("server", "issuing", "peers.apps.svc")
+	p.issue("shop", "sibling", "peers.apps.svc")
+	p.issue("wild", "issuing", "*.apps.svc")
+	for _, row := range []struct {
+		flags, client string
+		want          bool
+	}{
+		{withRules, "shop", false},
+		{" --operators=server", "shop", false},
+		{withRules, "server", true},
+		{withRules, "wild", true},
+		{"", "server", true},
+		{" --operators=admin", "server", true},
+	} {
+		err := p.load("server", oneCA+row.flags).config.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: p.chains[row.client]})
+		if (err == nil) != row.want {
+			t.Errorf("got %v, want %+v", err, row)
+		}
+	}
+}
+
+func TestThePeerPortRefusesAnApplicationWhoseChainLinksTheCAs(t *testing.T) {
 	p := newPKI(t)
 	p.chains["issuing"] = p.chains["issuing"][:1] // None of the server's files has the CA in the middle.
 	p.issue("server", "issuing")
 	p.issue("shop", "issuing")
 	p.issue("peer", "root")
-	s := p.load("peer", "--ca=issuing.crt --peer-ca=root.crt"+withRules)
-	s.peerPortAccepts(p.chains["peer"])
-	before := s.mistakes()
-	s.peerPortAccepts(slices.Concat(p.chains["shop"], p.chains["middle"]))
-	if after := s.mistakes(); before != "" || !strings.Contains(after, "set peer-name") {
-		t.Errorf("got %q after a peer and %q after an application, want only the second warning", before, after)
+	s := p.load("peer", "--ca=issuing.crt --peer-ca=root.crt")
+	s.expectAsPeer(t, p.chains["peer"], true)
+	s.expectAsPeer(t, slices.Concat(p.chains["shop"], p.chains["middle"]), false)
+}
+
+func TestAReloadedPeerCADoesNotAdmitApplications(t *testing.T) {
+	p := newPKI(t)
+	p.issue("server", "root")
+	p.issue("shop", "root")
+	p.issue("peer", "other")
+	s := p.load("peer", "--ca=root.crt --peer-ca=other.crt")
+	clitest.WriteText(t, "other.crt", clitest.ReadText(t, "other.crt")+clitest.ReadText(t, "root.crt"))
+	s.expectAsPeer(t, p.chains["peer"], true)
+	s.expectAsPeer(t, p.chains["shop"], false)
+	if got := s.review(true).refusals; len(got) != 1 {
+		t.Errorf("got %q, want one reason why the server can't start again", got)
 	}
 }

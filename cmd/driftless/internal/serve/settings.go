@@ -40,7 +40,7 @@ type Settings struct {
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying clients with mutual TLS. Like all certificates, it is reloaded when the file changes."`
 	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients, and to other servers when it forwards requests."`
 	Key             string `group:"Certificates" placeholder:"FILE" help:"Private key for --certificate, if it is in a separate file."`
-	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate for verifying peers. Use a different CA from --ca, or set --peer-name."`
+	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate for verifying peers. Use a CA that is unrelated to --ca, or set --peer-name."`
 	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to its peers."`
 	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Private key for --peer-certificate, if it is in a separate file."`
 	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that every --peer-certificate must contain. Client certificates must not contain it."`
@@ -75,10 +75,10 @@ type Settings struct {
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (default: ${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn or error (default: ${default})."`
 
-	certificates certificates.Set       // loaded by the method configuration
-	peerPort     *certificates.PeerPort // nil unless both ports have a certificate
-	rules        *rulesReview           // loaded by the method configuration; nil without access rules
-	fromFile     map[string]string      // the file's fields that no flag or variable overrides
+	certificates certificates.Set    // loaded by the method configuration
+	ports        *certificates.Ports // nil unless both ports have a certificate
+	rules        *rulesReview        // loaded by the method configuration; nil without access rules
+	fromFile     map[string]string   // the file's fields that no flag or variable overrides
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -104,8 +104,9 @@ func (s *Settings) validate() error {
 		return errors.New("access requires operators, with the servers' own name, as in operators: [driftless-server, admin]")
 	case (s.PeerCertificate == "") != (s.PeerCA == ""):
 		return errors.New("peer-ca and peer-certificate must be set together")
-	case s.CA != "" && s.CA == s.PeerCA && s.PeerName == "":
-		return errors.New(sharedAuthority)
+	case s.rulesFile() != "" && s.PeerCertificate == "":
+		return errors.New("access requires peer-ca and peer-certificate, because any process that reaches peer-address " +
+			"could otherwise act as a member: 'driftless certificates' issues them")
 	case 3*s.Heartbeat > s.ElectionTimeout || s.ElectionTimeout <= 0 || s.Heartbeat < 0:
 		return fmt.Errorf("election-timeout (%v) must be at least three times heartbeat (%v)", s.ElectionTimeout, s.Heartbeat)
 	case s.SegmentBytes < 4<<20 || s.SegmentBytes > 1<<30 || s.SegmentBytes%(64<<10) != 0:
@@ -221,10 +222,8 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		s.certificates = append(s.certificates, loaded)
 	}
 	if s.Certificate != "" && s.PeerCertificate != "" {
-		s.peerPort = certificates.NewPeerPort(s.certificates[0], s.certificates[1])
-		if s.rulesFile() != "" {
-			s.peerPort.EnforceRules(s.Operators, c.TLS, c.Server.TLS)
-		}
+		s.ports = &certificates.Ports{Clients: s.certificates[0], Peers: s.certificates[1]}
+		s.ports.Separate(s.Operators, c.TLS, c.Server.TLS)
 	}
 	return c, s.checkProtection()
 }

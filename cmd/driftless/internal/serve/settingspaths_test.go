@@ -14,7 +14,7 @@ func TestPathsAreRelativeToTheSettingsFileDespiteCopiesInTheWorkingDirectory(t *
 	for _, file := range []string{"ca", "etc/ca", "access", "etc/access", "data/notes", "etc/data/identity"} {
 		clitest.WriteText(t, file, "")
 	}
-	clitest.WriteText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\noperators: admin\naccess: access\n")
+	clitest.WriteText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\npeer-ca: p\npeer-certificate: p\noperators: admin\naccess: access\n")
 	s := parseServe(t, "--config", "etc/f.yaml", "--certificate", "flag")
 	got := filepath.ToSlash(strings.Join([]string{s.Directory, s.CA, s.Access, s.Certificate}, " "))
 	if want := "etc/data etc/ca etc/access flag"; got != want {
