@@ -35,8 +35,8 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 	u.expect("get n", cli.ExitOK, "-5")
 	u.expect("put -1 -----BEGIN", cli.ExitOK, "revision 3")
 	u.expect("kv put n -- -h", cli.ExitOK, "revision 4")
-	u.expect("kv put help -", cli.ExitOK, "revision 5")
-	u.expect("ls", cli.ExitOK, "-1\t-----BEGIN\nfirst\t1\nhelp\t-\nn\t-h\n")
+	u.expect("kv put help -2", cli.ExitOK, "revision 5")
+	u.expect("ls", cli.ExitOK, "-1\t-----BEGIN\nfirst\t1\nhelp\t-2\nn\t-h\n")
 	u.expect("kv put -- n --", cli.ExitOK, "revision 6")
 	u.expect("kv list -- n", cli.ExitOK, "n\t--\n")
 	u.expect("kv rm n", cli.ExitOK, "removed")
@@ -64,6 +64,45 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 
 	clitest.WriteText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
 	u.expect("up --reset --dir=", cli.ExitUsage, "--dir is empty")
+}
+
+func TestAnEmptyArgumentIsRefusedUnlessItHasAMeaning(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.mustRun("kv put a precious")
+	// Two spaces, or a space at the end, give an empty word.
+	for _, c := range []struct{ variable, line, refused string }{
+		{line: "kv transact --file  --put a=lost", refused: "--file"},
+		{line: "kv transact --del  --put a=lost", refused: "--del"},
+		{line: "kv export --backup ", refused: "--backup"},
+		{line: "kv import ", refused: "<file>"},
+		{line: "kv del  --prefix --yes", refused: "<key>"},
+		{line: "kv del a --proxy ", refused: "--proxy"},
+		{line: "cluster backup - --from ", refused: "--from"},
+		{line: "cluster recover ", refused: "<directory>"},
+		{line: "context add plain a:1 --ca  --certificate ", refused: "--ca"},
+		{line: "context use ", refused: "<name>"},
+		{variable: "DRIFTLESS_CONTEXT=", line: "kv del a", refused: "DRIFTLESS_CONTEXT"},
+		{variable: "DRIFTLESS_CONTEXT=", line: "stop", refused: "DRIFTLESS_CONTEXT"},
+		{variable: "DRIFTLESS_PROXY=", line: "kv del a", refused: "DRIFTLESS_PROXY"},
+
+		{variable: "DRIFTLESS_CONTEXT=", line: "kv get a --context one"},
+		{variable: "DRIFTLESS_PROXY=", line: "kv get a --proxy none"},
+		{line: "kv put b "},
+		{line: "kv list "},
+		{line: "kv export "},
+		{line: "lock c --value  -- " + os.Args[0] + " kv list "},
+	} {
+		command := u.command(strings.Split(c.line, " ")...)
+		command.Env = append(command.Env, strings.Fields(c.variable)...)
+		said, err := command.CombinedOutput()
+		isRefused := command.ProcessState.ExitCode() == cli.ExitUsage && strings.Contains(string(said), c.refused+" is empty")
+		if c.refused == "" && err != nil || c.refused != "" && !isRefused {
+			t.Errorf("%s %q: got %v and %q, want a refusal of %q", c.variable, c.line, err, said, c.refused)
+		}
+	}
+	u.expect("kv get a", cli.ExitOK, "precious")
 }
 
 func TestCommandsNameTheClusterThatRunsAndStopIt(t *testing.T) {

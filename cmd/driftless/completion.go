@@ -60,7 +60,7 @@ func (c *completionCommand) Run(s cli.Streams) error {
 
 // completeCommand is `driftless complete`, which the completion scripts call.
 type completeCommand struct {
-	Words []string `arg:"" optional:"" help:"The command line so far; the last word is the one to complete."`
+	Words []string `arg:"" optional:"" allowempty:"" help:"The command line so far; the last word is the one to complete."`
 }
 
 // Run prints the completions of the last word, one per line.

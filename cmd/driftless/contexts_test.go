@@ -246,8 +246,9 @@ func TestChoosingAContextSaysIfTheEnvironmentOverridesIt(t *testing.T) {
 		for named, warns := range map[string]bool{"production": true, "staging": false, "": false} {
 			c := u.command(strings.Fields(line)...)
 			c.Env = append(c.Env, "DRIFTLESS_CONTEXT="+named)
-			if said, err := c.CombinedOutput(); err != nil || strings.Contains(string(said), "DRIFTLESS_CONTEXT") != warns {
-				t.Errorf("%s with %q: %s, %v", line, named, said, err)
+			refuses := warns && line == "context use staging"
+			if said, err := c.CombinedOutput(); (err != nil) != refuses || strings.Contains(string(said), "DRIFTLESS_CONTEXT") != warns {
+				t.Errorf("%s with %q: got %q and %v, want a message: %t, and a refusal: %t", line, named, said, err, warns, refuses)
 			}
 		}
 	}

@@ -174,7 +174,10 @@ Results go to standard output, and errors and progress go to standard error. In 
 %s
 
 To protect your terminal, commands escape control characters other than tabs and line breaks, for example as ´\x1b´.
-The exception is ´kv get´, which prints the value unchanged.
+´kv get´ does so only on a terminal, so a pipe or a file gets the exact bytes.
+
+An empty file name, address, key or context is an error, also in an environment variable, because it usually comes from an unset
+shell variable.
 
 Long-running commands report their progress. On a terminal they update a single line, with a progress bar if the total
 is known. Otherwise they print a line after two seconds, and another every ten seconds. ´kv export´ reports progress only

@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
-func TestEmptyInputIsRefusedOnlyIfItWouldBlindlyReplaceAValue(t *testing.T) {
+func TestAValueComesFromStandardInputUnlessThatIsEmptyByAccident(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
@@ -27,7 +27,6 @@ func TestEmptyInputIsRefusedOnlyIfItWouldBlindlyReplaceAValue(t *testing.T) {
 		t.Cleanup(func() { _ = file.Close() })
 		return file
 	}
-	u.mustRun("kv put lock me")
 	u.mustRun("kv put key precious")
 	for _, step := range []struct {
 		name, line string
@@ -35,11 +34,13 @@ func TestEmptyInputIsRefusedOnlyIfItWouldBlindlyReplaceAValue(t *testing.T) {
 		code       int
 		value      string
 	}{
-		{name: "a swap", line: "cas lock 1", input: strings.NewReader("")},
-		{name: "a new key", line: "put new"},
-		{name: "an empty key", line: "put new"},
+		{name: "a swap without input", line: "cas key 1", input: strings.NewReader(""), code: cli.ExitUsage, value: "precious"},
+		{name: "an empty pipe", line: "put key -", input: strings.NewReader(""), code: cli.ExitUsage, value: "precious"},
 		{name: "no input", line: "put key", code: cli.ExitUsage, value: "precious"},
 		{name: "the end of a loop's input", line: "put key", input: fileAtItsEnd("a\n"), code: cli.ExitUsage, value: "precious"},
+		{name: "a swap with a dash", line: "cas key 1 -", input: strings.NewReader("swapped"), value: "swapped"},
+		{name: "a dash", line: "put key -", input: strings.NewReader("-"), value: "-"},
+		{name: "a pipe", line: "put key -", input: strings.NewReader("piped"), value: "piped"},
 		{name: "an empty file", line: "put key", input: fileAtItsEnd("")},
 	} {
 		words := strings.Fields(step.line)

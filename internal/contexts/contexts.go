@@ -91,6 +91,9 @@ func Current() (string, error) {
 // Load reads a context: the one in use, if no name is given.
 func Load(name string) (*Context, error) {
 	if name == "" {
+		if named, isSet := os.LookupEnv("DRIFTLESS_CONTEXT"); isSet && named == "" { // A script has failed to name its cluster.
+			return nil, errors.New("DRIFTLESS_CONTEXT is empty: set it to the name of a context, or unset it for the current context")
+		}
 		used, err := Current()
 		if err != nil {
 			return nil, err

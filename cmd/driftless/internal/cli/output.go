@@ -70,8 +70,13 @@ func IsTerminal(file *os.File) bool { return term.IsTerminal(int(file.Fd())) }
 // IsInteractive reports whether a person seems to run the command: none of its streams is redirected.
 func (s Streams) IsInteractive() bool {
 	in, _ := s.In.(*os.File)
+	return IsTerminal(in) && s.WritesToTerminal() && IsTerminal(s.ErrFile())
+}
+
+// WritesToTerminal reports whether standard output is a terminal, which would obey the control characters in raw data.
+func (s Streams) WritesToTerminal() bool {
 	out, _ := s.Out.(*os.File)
-	return IsTerminal(in) && IsTerminal(out) && IsTerminal(s.ErrFile())
+	return IsTerminal(out)
 }
 
 // WritesToFile reports whether standard output is a regular file, so that neither it nor a pager uses the terminal.

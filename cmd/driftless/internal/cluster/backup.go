@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -44,6 +45,9 @@ func (b *backupCommand) Run(s cli.Streams) error {
 	directory := err == nil && there.IsDir()
 	if b.File != "-" && !directory && cli.Exists(b.File) {
 		return s.Fail(cli.ExitUsage, fmt.Errorf("%s exists already: name a new file for the backup", b.File))
+	}
+	if b.File == "-" && s.WritesToTerminal() {
+		return s.Fail(cli.ExitUsage, errors.New("a backup is not written to a terminal: name a file, or redirect the output"))
 	}
 	b.TimeoutPerStep = true
 	if b.From != "" { // the other servers may be gone

@@ -98,10 +98,12 @@ func (c *contextUseCommand) Run(s cli.Streams) error {
 	if err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
+	if named := os.Getenv("DRIFTLESS_CONTEXT"); named != "" && named != known.Name {
+		return s.Fail(cli.ExitUsage, fmt.Errorf("commands would still use %q, because DRIFTLESS_CONTEXT names it: unset that variable first", named))
+	}
 	if err := UseContext(known.Name); err != nil {
 		return s.Fail(cli.ExitRefused, err)
 	}
-	s.WarnOfContextVariable(known.Name)
 	return s.Print(c.JSON, &contextResult{known.Name})
 }
 

@@ -93,6 +93,9 @@ func (t *Flags) chosenContext() (*Context, error) {
 
 // WithClient calls a function with a client of the cluster, and converts its error into an exit code.
 func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Client, *Context) error) error {
+	if _, isSet := os.LookupEnv("DRIFTLESS_PROXY"); isSet && t.Proxy == "" {
+		return s.Fail(cli.ExitUsage, errors.New("DRIFTLESS_PROXY is empty: set it to a URL or to 'none', or unset it"))
+	}
 	interrupted, stop := signal.NotifyContext(cmp.Or(t.Interrupted, context.Background()), os.Interrupt)
 	defer stop()
 	known, err := t.chosenContext()

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"time"
 
@@ -88,35 +87,30 @@ func printWrite(s cli.Streams, asJSON bool, c *writeResult) error {
 
 type putCommand struct {
 	Key           string     `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
-	Value         *string    `arg:"" optional:"" help:"Value, up to 1 MiB (default: read from standard input). Quote shell variables, or an empty variable counts as omitted."`
+	Value         *string    `arg:"" optional:"" help:"Value, up to 1 MiB, or - for standard input (the default). Quote shell variables, or an empty variable counts as omitted."`
 	TTL           timeToLive `placeholder:"TIME" help:"Time to live (TTL), such as 10s, or 'forever' to remove the TTL. Without this flag, a key keeps its current expiry."`
 	connect.Flags `embed:""`
 }
 
 // Help returns the long description for `driftless kv put --help`.
 func (putCommand) Help() string {
-	return `If you omit the value, the command reads it from standard input. Empty input never overwrites an existing value;
-to store an empty value, pass "". A value that looks like a flag goes after --.`
+	return `If the value is - or omitted, the command reads it from standard input. Empty input is an error, unless it comes
+from an empty file; to store an empty value, pass "". A value that looks like a flag goes after --.`
 }
 
 // Run stores a value.
 func (p *putCommand) Run(s cli.Streams) error {
-	value, unintended, err := readValue(s, p.Value)
+	value, err := readValue(s, p.Value)
 	if err != nil {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		var revision uint64
-		switch {
-		case unintended && p.TTL != 0:
-			return s.Fail(cli.ExitUsage, errors.New("standard input is empty, and nothing was stored: give '' for an empty value"))
-		case unintended:
-			revision, err = putEmptyWithoutLoss(ctx, s, c, p.Key)
-		case p.TTL != 0:
+		if p.TTL != 0 {
 			var done client.Outcome
 			done, err = c.Transact(ctx, nil, client.Change{Key: p.Key, Value: value, TTL: time.Duration(p.TTL)})
 			revision = done.Revision
-		default:
+		} else {
 			revision, err = c.Put(ctx, p.Key, value)
 		}
 		if err != nil {
@@ -132,7 +126,7 @@ type getCommand struct {
 	connect.Flags  `embed:""`
 }
 
-// Run prints a value unchanged. On a terminal it adds a newline, and says when the key expires.
+// Run prints a value unchanged. On a terminal it escapes control characters, adds a newline, and says when the key expires.
 func (g *getCommand) Run(s cli.Streams) error {
 	g.Paged = true
 	return g.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
@@ -163,8 +157,7 @@ func (g *getCommand) timeLeft(ctx context.Context, c *client.Client) time.Durati
 }
 
 func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, found *client.Item) error {
-	file, isFile := s.Out.(*os.File)
-	atTerminal := isFile && cli.IsTerminal(file)
+	atTerminal := s.WritesToTerminal()
 	var left time.Duration
 	// A script gets no notice of the expiry, because it may capture standard error together with the value.
 	if found.TTL != 0 && (g.JSON || atTerminal) {
@@ -176,9 +169,10 @@ func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, 
 		cli.WriteJSON(out, kvjson.Reading{Item: itemOf(found, true).Item, Remaining: remaining})
 		return cli.Flush(out)
 	}
-	_, _ = out.Write(found.Value) // flush returns its error
 	if atTerminal {
-		fmt.Fprintln(out)
+		fmt.Fprintf(cli.AsText(out), "%s\n", found.Value)
+	} else {
+		_, _ = out.Write(found.Value) // Flush returns its error.
 	}
 	err := cli.Flush(out)
 	if err == nil && left > 0 {
@@ -227,18 +221,15 @@ func (d *deleteCommand) Run(s cli.Streams) error {
 type casCommand struct {
 	Key           string  `arg:"" help:"Key to set."`
 	Expected      uint64  `arg:"" help:"Revision that the key must have, or 0 if the key must not exist."`
-	Value         *string `arg:"" optional:"" help:"New value (default: read from standard input)."`
+	Value         *string `arg:"" optional:"" help:"New value, or - for standard input (the default)."`
 	connect.Flags `embed:""`
 }
 
 // Run stores a value on a condition.
 func (p *casCommand) Run(s cli.Streams) error {
-	value, unintended, err := readValue(s, p.Value)
+	value, err := readValue(s, p.Value)
 	if err != nil {
 		return err
-	}
-	if unintended && p.Expected != 0 { // The revision shows that the caller knows the value that is replaced.
-		fmt.Fprintln(s.Err, "driftless: "+emptyValueWarning)
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)

@@ -23,7 +23,7 @@ import (
 )
 
 type exportCommand struct {
-	Prefix        string `arg:"" optional:"" help:"Key prefix (default: all keys)."`
+	Prefix        string `arg:"" optional:"" allowempty:"" help:"Key prefix (default: all keys)."`
 	Backup        string `placeholder:"FILE" help:"Read this backup instead of the cluster."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }

@@ -43,7 +43,7 @@ func changeOf(c *api.Change) client.Change {
 
 type transactCommand struct {
 	If            []string `sep:"none" placeholder:"KEY=REVISION" help:"Require a key to have this revision. Revision 0 requires that the key does not exist."`
-	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Set a key."`
+	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Set a key. The key ends at the first equals sign, so use --file for a key that has one."`
 	Del           []string `sep:"none" placeholder:"KEY" help:"Delete a key."`
 	File          string   `placeholder:"FILE" help:"Read more conditions and changes from a JSON file, or - for standard input."`
 	connect.Flags `embed:""`

@@ -18,7 +18,7 @@ import (
 )
 
 type watchCommand struct {
-	Prefix  string  `arg:"" optional:"" help:"Key prefix (default: all keys)."`
+	Prefix  string  `arg:"" optional:"" allowempty:"" help:"Key prefix (default: all keys)."`
 	Exact   bool    `help:"Watch only the key that equals the prefix, and no longer keys."`
 	After   *uint64 `placeholder:"REVISION" help:"Resume after this revision, provided that the cluster still has all later changes. 0 starts from the first change."`
 	Cluster string  `placeholder:"NUMBER" help:"Cluster ID that the revision belongs to, as shown by 'driftless cluster status'. The watch fails on any other cluster."`

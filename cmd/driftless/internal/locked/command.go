@@ -34,7 +34,7 @@ import (
 // Command is `driftless lock`.
 type Command struct {
 	Name    string        `arg:"" help:"Key to use as the lock."`
-	Command []string      `arg:"" help:"The command and its arguments, after --."`
+	Command []string      `arg:"" allowempty:"" help:"The command and its arguments, after --."`
 	TTL     time.Duration `default:"10s" placeholder:"TIME" help:"Time to live (TTL): how long the lock stays held after its holder dies (default: ${default})."`
 	Value   *string       `help:"Value to store in the key, such as the holder's address (default: the host name and process ID)."`
 	NoWait  bool          `help:"Exit with code 1 instead of waiting if the lock is already held."`

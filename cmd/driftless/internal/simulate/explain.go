@@ -76,6 +76,9 @@ type ExplainResult struct {
 
 // Run writes the report.
 func (c *ExplainCommand) Run(s cli.Streams) error {
+	if c.Save == "-" && s.WritesToTerminal() {
+		return s.Fail(cli.ExitUsage, errors.New("an archive is not written to a terminal: name a file, or redirect the output"))
+	}
 	e := explanation{command: c, report: explain.Report{Tool: cli.Version(), Shrink: c.ShrinkTime}}
 	r := &e.report
 	if c.Cluster {

@@ -18,7 +18,7 @@ import (
 type failureFlags struct {
 	Shrink     bool          `default:"true" negatable:"" help:"Shrink the first failure to its essential steps, and explain them (default: on)."`
 	ShrinkTime time.Duration `default:"5s" placeholder:"TIME" help:"Maximum time for shrinking (default: ${default})."`
-	Out        string        `default:"driftless-failures" placeholder:"DIR" help:"Directory for the shrunk failure's recordings and regression test (default: ${default}). Pass an empty string to write no files."`
+	Out        string        `default:"driftless-failures" allowempty:"" placeholder:"DIR" help:"Directory for the shrunk failure's recordings and regression test (default: ${default}). Pass an empty string to write no files."`
 }
 
 // A simFailure describes the first seed that failed.
