@@ -20,17 +20,27 @@ func TestKeysMoveWithoutASilentLoss(t *testing.T) {
 	)
 	for name, c := range map[string]struct{ script, want string }{
 		"ASCII":           {"driftless put a ü; driftless export", `"\u00fc"`},
-		"empty input":     {"driftless import </dev/null 2>&1", "has no keys"},
-		"new keys only":   {keysOnly, "wrote 1 key"},
-		"erasing":         {"driftless put a kept; " + keysOnly + " || driftless get a", "kept"},
+		"empty input":     {"driftless import </dev/null || echo exit $?", "exit 2"},
+		"an empty prefix": {"driftless export none/ | driftless import", "wrote 0 keys"},
+		"an empty backup": {"driftless cluster backup saved; driftless export --backup saved | driftless import", "wrote 0 keys"},
+		"keys only":       {"driftless put a kept; " + keysOnly + " || driftless get a", "kept"},
 		"erasing allowed": {"driftless put a 1; " + keysOnly + " --empty-values", "wrote 1 key"},
 		"a lock":          {"driftless put a 1 --ttl 1h; driftless export | driftless import 2>&1", "left out 1 key"},
 
-		"the longest item":                {saved + "driftless put $k bad" + revert, "wrote 1 key"},
-		"the longest item over an expiry": {saved + "driftless put $k bad --ttl 1h" + revert, "wrote 1 key"},
+		"the longest conditional revert": {
+			"k=$(printf %0505d 0); printf %01048576d 0 | driftless put $k; driftless cluster backup saved; driftless put $k bad" + revert,
+			"wrote 1 key",
+		},
+		"the longest item": {
+			"driftless put 0 old; " + saved + `driftless txn --put 0=new --put $k=bad
+			driftless revert saved --all --yes || echo exit $? $(driftless get 0) $(driftless get $k)
+			driftless export $k --backup saved | driftless import` + revert,
+			"exit 4 new bad\nwrote 1 key",
+		},
 		"the longest item with an expiry": {
-			putLarge + " --ttl 1h; driftless export >f; driftless del $k; driftless import f; driftless renew $k",
-			"wrote 1 key\nrenewed",
+			"driftless put 0 1; " + putLarge + ` --ttl 1h; driftless export >f; driftless del 0 --prefix --yes
+			driftless import f || echo exit $? with $(driftless list | wc -l) keys`,
+			"exit 2 with 0 keys",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -18,11 +18,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// An Export reads the keys that Driftless, etcd or Consul has exported. Its fields allow it to drop what Driftless
-// can't represent: etcd's keys with a lease, and Consul's flags.
+// An Export reads the keys that Driftless, etcd or Consul has exported. Its fields allow a loss that is otherwise an
+// error: of etcd's keys with a lease, of Consul's flags, and of all values.
 type Export struct {
-	SkipLeased bool
-	DropFlags  bool
+	SkipLeased  bool
+	DropFlags   bool
+	EmptyValues bool
 }
 
 // entryBytesMax is more than the JSON of the longest key and value.
@@ -43,12 +44,14 @@ func (r *exportReader) readAll(from io.Reader) error {
 	start, _ := text.Peek(512) // If the read fails, the decoder reports the error later.
 	r.from, r.decoder = text, json.NewDecoder(r)
 	var err error
+	isBlank := false
 	switch {
 	case etcdStart.Match(start):
 		err = r.readEtcd()
 	case listStart.Match(start):
 		err = r.readList(r.listEntry)
 	default:
+		isBlank = !r.decoder.More()
 		err = r.readEntries(ownEntry)
 	}
 	if err == nil {
@@ -58,6 +61,8 @@ func (r *exportReader) readAll(from io.Reader) error {
 		}
 	}
 	switch {
+	case err == nil && isBlank: // Even an export without keys has some JSON.
+		return errors.New("the input is empty: check that the command that wrote it has succeeded")
 	case err == nil || r.stopped:
 		return err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -129,6 +134,9 @@ func (r *exportReader) readEntries(parse entryParser) error {
 			return fmt.Errorf("keys have 1 to %d bytes of UTF-8, not %.40q", protocol.KeyBytesMax, key)
 		case len(change.GetValue()) > protocol.ValueBytesMax:
 			return fmt.Errorf("the value of %q has %d bytes, and may have %d", key, len(change.GetValue()), protocol.ValueBytesMax)
+		case change.GetTtlMs() > 0 && protocol.ConditionalWriteBytes(key, change.GetValue()) > protocol.TransactionBytesMax:
+			return fmt.Errorf("%.40q has a TTL, and is too large to be written only if it is absent: "+
+				"remove it from the input, and store it with 'driftless kv put --ttl'", key)
 		}
 		if err := r.each(change); err != nil {
 			r.stopped = true

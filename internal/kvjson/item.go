@@ -1,6 +1,7 @@
 package kvjson
 
 import (
+	"errors"
 	"fmt"
 	"unicode/utf8"
 
@@ -40,17 +41,27 @@ func ItemOf(from *api.Item, withValue bool) Item {
 	return item
 }
 
+// An Ending is the last line of an export that could otherwise be misread: an export without keys would look like the
+// output of a command that has failed, and an incomplete export would look complete.
+type Ending struct {
+	Progress   bool `json:"progress,omitempty"` // The export is complete. The output of /v1/list ends with the same field.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
 // ownEntry reads a key that Driftless has written. A key that expires gets its whole time to live again. It
-// returns nil for the progress line that ends the output of /v1/list.
+// returns nil for the [Ending] of a complete list.
 func ownEntry(text []byte) (*api.Change, error) {
 	var line struct {
 		Reading
-		Delete   bool `json:"delete"` // The line may be a change of a transaction.
-		Progress bool `json:"progress"`
+		Ending
+		Delete bool `json:"delete"` // The line may be a change of a transaction.
 	}
 	line.TTL = "forever"
 	if err := Decode(text, &line); err != nil {
 		return nil, err
+	}
+	if line.Incomplete {
+		return nil, errors.New("the export has failed before its end: export the keys again")
 	}
 	if line.Progress && line.Key == "" {
 		return nil, nil

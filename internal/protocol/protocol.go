@@ -164,3 +164,9 @@ const DeletionsPerTick = 64
 // NotSampled is a trace context that asks for no spans. Without it, periodic requests would use up the other
 // server's Config.TraceRate.
 const NotSampled = "00-00000000000000000000000000000001-0000000000000001-00"
+
+// ConditionalWriteBytes returns how much of [TransactionBytesMax] a write takes, together with a condition on its key. The
+// longest keys and values leave no room for the condition.
+func ConditionalWriteBytes(key string, value []byte) int {
+	return 2*(TransactionPartBytes+len(key)) + len(value)
+}

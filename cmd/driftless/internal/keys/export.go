@@ -28,12 +28,31 @@ type exportCommand struct {
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
+// Help returns the long description for `driftless kv export --help`.
+func (exportCommand) Help() string {
+	return `If there are no keys, the only line is {"progress":true}, because 'driftless kv import' refuses empty input.
+An export that fails partway ends with {"incomplete":true}, so that the import refuses it too.`
+}
+
 // Run prints the keys and values, all as of the same revision.
 func (e *exportCommand) Run(s cli.Streams) error {
-	if e.Backup != "" {
-		return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error { return e.exportBackup(s, backup) })
-	}
 	var exported atomic.Uint64
+	export := e.exportCluster
+	if e.Backup != "" {
+		export = e.exportBackup
+	}
+	err := export(s, &exported)
+	out := bufio.NewWriter(s.Out)
+	switch hasKeys := exported.Load() > 0; {
+	case err == nil && !hasKeys:
+		cli.WriteJSON(out, kvjson.Ending{Progress: true})
+	case err != nil && hasKeys: // A pipeline loses the exit code.
+		cli.WriteJSON(out, kvjson.Ending{Incomplete: true})
+	}
+	return cmp.Or(err, cli.Flush(out))
+}
+
+func (e *exportCommand) exportCluster(s cli.Streams, exported *atomic.Uint64) error {
 	e.Paged, e.TimeoutPerStep = true, true
 	if s.WritesToFile() {
 		e.Progress = func(cluster *clusterview.Status) meter.Step {
@@ -54,24 +73,27 @@ func (e *exportCommand) Run(s cli.Streams) error {
 	})
 }
 
-func (e *exportCommand) exportBackup(s cli.Streams, backup *operator.Backup) error {
-	var read atomic.Uint64
-	if s.WritesToFile() {
-		defer s.ShowProgress(func() meter.Step { return meter.Keys(read.Load(), backup.Keys, "read") }, nil)()
-	}
-	out := bufio.NewWriter(s.Out)
-	err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
-		read.Add(1)
-		if strings.HasPrefix(one.Key, e.Prefix) {
-			saved := client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}
-			cli.WriteASCIIJSON(out, itemOf(&saved, true))
+func (e *exportCommand) exportBackup(s cli.Streams, exported *atomic.Uint64) error {
+	return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error {
+		var read atomic.Uint64
+		if s.WritesToFile() {
+			defer s.ShowProgress(func() meter.Step { return meter.Keys(read.Load(), backup.Keys, "read") }, nil)()
 		}
-		return nil
+		out := bufio.NewWriter(s.Out)
+		err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
+			read.Add(1)
+			if strings.HasPrefix(one.Key, e.Prefix) {
+				saved := client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}
+				cli.WriteASCIIJSON(out, itemOf(&saved, true))
+				exported.Add(1)
+			}
+			return nil
+		})
+		if err != nil {
+			err = s.Fail(cli.ExitUsage, err)
+		}
+		return cmp.Or(err, cli.Flush(out))
 	})
-	if err != nil {
-		return s.Fail(cli.ExitUsage, err)
-	}
-	return cli.Flush(out)
 }
 
 func exportPage(s cli.Streams, page client.Page) error {
@@ -86,7 +108,7 @@ type importCommand struct {
 	File          string `arg:"" optional:"" default:"-" help:"Output of 'driftless kv export', 'etcdctl get -w json' or 'consul kv export' (default: standard input)."`
 	SkipLeased    bool   `help:"Skip etcd keys that are attached to a lease, instead of rejecting the file."`
 	DropFlags     bool   `help:"Import Consul keys without their flags, instead of rejecting the file."`
-	EmptyValues   bool   `help:"Accept a file that has keys but no values, even though it erases the existing values of those keys."`
+	EmptyValues   bool   `help:"Store empty values if the file has only keys, instead of rejecting the file."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
@@ -123,7 +145,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 	}
 	stop()
 	if err != nil {
-		return i.refuse(s, err)
+		return s.Fail(cli.ExitUsage, fmt.Errorf("nothing was imported from %s: %w", i.File, err))
 	}
 	for _, warning := range survey.Warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
@@ -133,11 +155,6 @@ func (i *importCommand) Run(s cli.Streams) error {
 	i.Progress = func(*clusterview.Status) meter.Step { return meter.Keys(all.done.Load(), survey.Keys, "stored") }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		all.context, all.client = ctx, c
-		if survey.KeysOnly && !i.EmptyValues {
-			if err := i.refuseErasing(ctx, s, c, input); err != nil {
-				return err
-			}
-		}
 		if err := i.format().Read(input.Reader(), func(c *api.Change) error { return importOne(all, c) }); err != nil {
 			return err
 		}
@@ -153,23 +170,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 }
 
 func (i *importCommand) format() kvjson.Export {
-	return kvjson.Export{SkipLeased: i.SkipLeased, DropFlags: i.DropFlags}
-}
-
-func (i *importCommand) refuse(s cli.Streams, cause error) error {
-	return s.Fail(cli.ExitUsage, fmt.Errorf("nothing was imported from %s: %w", i.File, cause))
-}
-
-// refuseErasing refuses a file without values if one of its keys has a value in the cluster. The file alone does
-// not show a mistake, because etcd also leaves out a value that is empty.
-func (i *importCommand) refuseErasing(ctx context.Context, s cli.Streams, c *client.Client, in *cli.Input) error {
-	return i.format().Read(in.Reader(), func(change *api.Change) error {
-		now, _, err := c.Get(ctx, change.GetKey(), client.Linearizable)
-		if len(now.Value) > 0 {
-			return i.refuse(s, fmt.Errorf("the import would erase the value of %q: allow that with --empty-values", now.Key))
-		}
-		return i.Working(func() error { return err }) // Each read is a step.
-	})
+	return kvjson.Export{SkipLeased: i.SkipLeased, DropFlags: i.DropFlags, EmptyValues: i.EmptyValues}
 }
 
 func importOne(all *batch, c *api.Change) error {

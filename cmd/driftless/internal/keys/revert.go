@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -62,6 +64,11 @@ func (d *difference) WriteText(out io.Writer) {
 	default:
 		fmt.Fprintf(out, "changed  %s: was %s, is %s\n", key, brief(d.old), brief(d.now))
 	}
+}
+
+// isTooLarge reports whether the key could be reverted only at the risk of overwriting a concurrent write.
+func (d *difference) isTooLarge() bool {
+	return d.old != nil && protocol.ConditionalWriteBytes(d.Key, d.old.Value) > protocol.TransactionBytesMax
 }
 
 // differenceOf compares a key's item in the backup with its current item. One of the two may be nil. It returns nil if
@@ -157,7 +164,7 @@ type revertCommand struct {
 	diffCommand `embed:""`
 	All         bool `xor:"keys" help:"Revert all keys."`
 	Delete      bool `help:"Also delete the keys that were added since the backup."`
-	Yes         bool `help:"Apply the changes. Without this flag, the command only previews them."`
+	Yes         bool `help:"Apply the changes. Without this flag, the command only previews them and exits with code 1."`
 }
 
 // Help returns the long description for `driftless kv revert --help`.
@@ -188,9 +195,12 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		return meter.Keys(all.done.Load(), total.Load(), "put back")
 	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
-		if !r.Yes {
-			fmt.Fprintln(s.Err, "driftless: nothing was changed: add --yes to undo what is shown")
-			return nil
+		if !r.Yes { // A script that lacks --yes must not take the preview for success.
+			return s.Fail(cli.ExitFailed, errors.New("nothing was changed: add --yes to undo what is shown"))
+		}
+		if at := slices.IndexFunc(chosen, (*difference).isTooLarge); at >= 0 {
+			return fmt.Errorf("nothing was changed, because %.40q is too large for a conditional write: stop its writers, "+
+				"put it back with 'driftless kv export KEY --backup FILE | driftless kv import', and repeat this command", chosen[at].Key)
 		}
 		all.context, all.client = ctx, c
 		total.Store(uint64(len(chosen)))

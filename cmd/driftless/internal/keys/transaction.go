@@ -211,7 +211,7 @@ type batch struct {
 }
 
 func (b *batch) add(change client.Change, conditions ...client.Condition) error {
-	bytes := 2*(protocol.TransactionPartBytes+len(change.Key)) + len(change.Value)
+	bytes := protocol.ConditionalWriteBytes(change.Key, change.Value)
 	repeats := slices.ContainsFunc(b.changes, func(earlier client.Change) bool { return earlier.Key == change.Key })
 	if repeats || len(b.changes) == protocol.TransactionPartsMax || b.bytes+bytes > protocol.TransactionBytesMax {
 		if err := b.flush(); err != nil {
@@ -229,7 +229,7 @@ func (b *batch) send(optional bool) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	done, err := b.transact()
+	done, err := b.client.Transact(b.context, b.conditions, b.changes...)
 	if err == nil && !done.Applied && !optional {
 		err = fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
 	}
@@ -247,32 +247,4 @@ func (b *batch) send(optional bool) error {
 		b.conditions, b.changes, b.bytes = nil, nil, 0
 		return nil
 	})
-}
-
-// transact commits the batch's changes in one transaction. A change with a key and value of nearly maximum size leaves
-// no room in a transaction for its condition. Such a change is alone in its batch, and is made with several requests
-// instead.
-func (b *batch) transact() (done client.Outcome, err error) {
-	if b.bytes <= protocol.TransactionBytesMax || len(b.conditions) == 0 {
-		return b.client.Transact(b.context, b.conditions, b.changes...)
-	}
-	change, revision := b.changes[0], b.conditions[0].Revision
-	now, _, err := b.client.Get(b.context, change.Key, client.Linearizable)
-	switch {
-	case err != nil || now.Revision != revision:
-		return done, err
-	case change.TTL > 0: // Only a transaction sets a time to live, so the read has to stand in for the condition.
-		return b.client.Transact(b.context, nil, change)
-	case now.TTL != 0: // A compare-and-swap would keep the key's expiry, so delete the key first.
-		done, err = b.client.Transact(b.context, b.conditions, client.Change{Key: change.Key, Delete: true})
-		if err != nil || !done.Applied {
-			return done, err
-		}
-		revision = 0
-	}
-	done.Applied, done.Revision, err = b.client.CompareAndSwap(b.context, change.Key, revision, change.Value)
-	if err != nil && now.TTL != 0 {
-		err = operator.Partial(fmt.Errorf("%q may be missing now: %s", change.Key, operator.MessageOf(err)))
-	}
-	return done, err
 }
