@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
@@ -93,5 +95,24 @@ func TestAContextWithoutCertificatesGetsAdviceOnTLS(t *testing.T) {
 			_, _, said := u.run(line + " --context plain --timeout 1s")
 			return strings.Contains(said, "--ca and --certificate")
 		})
+	}
+}
+
+func TestTheStatusFailsIfNoMajorityCanStoreWrites(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	for stalled, want := range []int{cli.ExitOK, cli.ExitOK, cli.ExitFailed} {
+		var members []*api.Member
+		servers := []*scripted.Fixed{{}, {}, {}}
+		for i, one := range servers {
+			members = append(members, &api.Member{
+				Id: uint32(i + 1), Part: api.Member_VOTER, ClientAddress: scripted.Serve(t, one), Stalled: i >= len(servers)-stalled,
+			})
+		}
+		for i, role := range []string{"leader", "follower", "follower"} {
+			servers[i].Answer.Store(&api.StatusResponse{Cluster: 9, Id: uint32(i + 1), Role: role, Leader: 1, Members: members})
+		}
+		u.mustRun("context add prod " + members[0].GetClientAddress())
+		u.expect("cluster status", want, "server 1 leads")
 	}
 }

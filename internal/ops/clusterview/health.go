@@ -34,6 +34,11 @@ func (c *Status) Health() (Level, string) {
 	return level, summary
 }
 
+// CanWrite reports whether the cluster has a leader, and is not known to be unable to commit the writes of clients.
+func (c *Status) CanWrite() bool {
+	return c.Leader != 0 && !c.isMajorityStalled() && len(checkRestore(c)) == 0
+}
+
 // FailureTolerance says how many more failures a cluster with a leader survives.
 func (c *Status) FailureTolerance() string {
 	quorum := c.Quorum()

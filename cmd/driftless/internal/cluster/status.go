@@ -25,8 +25,9 @@ type statusCommand struct {
 
 // Help returns the long description for `driftless cluster status --help`.
 func (statusCommand) Help() string {
-	return `The exit code is 0 if the cluster has a leader, even when a minority of servers is unreachable, and 1 if it has
-no leader. To check every server from a script, use --json and compare 'answer' with the length of 'servers'.`
+	return `The exit code is 0 if the cluster can write, even when a minority of servers is unreachable. It is 1 if there is
+no leader, or if no majority can store writes. To check every server from a script, use --json and compare 'answer'
+with the length of 'servers'.`
 }
 
 // Run prints the cluster's status.
@@ -45,7 +46,7 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 			return err
 		}
 		// The leader of a different cluster does not count as a leader.
-		if status.Leader == 0 || known.Cluster != 0 && target.DoubtAbout(replies) != "" {
+		if !status.CanWrite() || known.Cluster != 0 && target.DoubtAbout(replies) != "" {
 			return cli.ExitError(cli.ExitFailed)
 		}
 		return nil
