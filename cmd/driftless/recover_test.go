@@ -95,4 +95,26 @@ func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
 	})
 	ends[1]()
 	u.expect("cluster recover "+u.disk(2), cli.ExitUnknown, "was removed")
+
+	fresh, _ := u.servers(3, 1)
+	saved := filepath.Join(u.home, "saved.backup")
+	u.expect("cluster recover "+u.disk(2)+" "+fresh[0], cli.ExitRefused, "--backup FILE")
+	u.expect("cluster recover "+u.disk(2)+" --backup "+saved, cli.ExitUnknown, "was removed")
+	u.mustRun("cluster restore " + saved + " " + fresh[0])
+}
+
+func TestARecoveryCreatesNothingWhileADirectoryIsUnread(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 2)
+	u.mustRun("context add old " + address(places[0]))
+	u.mustRun("cluster bootstrap " + places[0])
+	u.mustRun("kv put a 1")
+	ends[0]()
+	u.expect("cluster recover "+u.disk(1)+" "+t.TempDir()+" "+places[1], cli.ExitRefused, "another directory may have had more")
+	u.mustRun("context add new " + address(places[1]))
+	u.expect("cluster status", cli.ExitFailed, "no cluster yet")
+	u.mustRun("cluster recover " + u.disk(1) + " " + places[1])
+	u.expect("kv get a", cli.ExitOK, "1")
 }

@@ -41,8 +41,10 @@ A single server can't tell which of its last log entries were committed, so all 
 The new cluster may therefore contain a write that was reported as failed, and it lacks any writes that
 never reached the chosen server.
 
-If the command is interrupted, run it again. Exit code 5 means that the command did not finish, or that
-the data may be incomplete, stale or wrong.`
+If the data may be incomplete, stale or wrong, the command creates no cluster, and exits with code 4. To accept
+such data, save it with --backup and restore that file. The report and --backup exit with code 5 in that case.
+
+If the creation of the cluster is interrupted (exit code 5), run the command again.`
 }
 
 // Validate is called by kong.

@@ -13,7 +13,7 @@ import (
 )
 
 type restoreCommand struct {
-	File          string            `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX selects the newest intact backup there."`
+	File          string            `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX selects the newest backup there."`
 	Servers       []operator.Server `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers that will form the new cluster. Do not bootstrap them first."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
@@ -28,7 +28,7 @@ the old cluster. If the command is interrupted (exit code 5), run it again.`
 func (r *restoreCommand) Validate() error {
 	if len(r.Servers) == 0 {
 		return errors.New("a restore creates a new cluster: name its empty servers, as in 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT; " +
-			"to put a backup's keys into a running cluster, use 'driftless kv revert'")
+			operator.IntoRunningCluster)
 	}
 	return operator.CheckDistinctIDs(r.Servers)
 }

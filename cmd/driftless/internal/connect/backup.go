@@ -20,7 +20,7 @@ import (
 )
 
 // WithBackup verifies a backup and calls do with it. The name is a file, "-" for standard input, an object in a bucket,
-// or a folder or bucket, from which the newest intact backup is taken. If a folder or bucket has backups of several
+// or a folder or bucket, from which the newest backup is taken. If a folder or bucket has backups of several
 // clusters, only those of the context's cluster are considered.
 func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup) error) error {
 	read, stop := s.ShowReading("reading the backup", name)
@@ -67,28 +67,27 @@ func (t *Flags) chooseBackup(s cli.Streams, location string, read *meter.Counter
 			return nil, err
 		}
 	}
-	for i, name := range names {
-		open := func() (io.ReadCloser, error) {
-			from, err := backups.Open(context.Background(), at, name)
-			if err != nil {
-				return nil, err
-			}
-			if backups.IsURL(location) {
-				from = untimedDownload{from, t}
-			}
-			return struct {
-				io.Reader
-				io.Closer
-			}{io.TeeReader(from, read), from}, nil
+	open := func() (io.ReadCloser, error) {
+		from, err := backups.Open(context.Background(), at, names[0])
+		if err != nil {
+			return nil, err
 		}
-		backup, err = operator.OpenBackup(strings.TrimSuffix(location, "/")+"/"+name, open)
-		if !errors.As(err, new(*backupfile.DamageError)) || i == len(names)-1 {
-			break
+		if backups.IsURL(location) {
+			from = untimedDownload{from, t}
 		}
-		fmt.Fprintf(s.Err, "driftless: %v; trying an older backup\n", err)
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.TeeReader(from, read), from}, nil
 	}
-	if err == nil {
+	folder := strings.TrimSuffix(location, "/") + "/"
+	backup, err = operator.OpenBackup(folder+names[0], open)
+	switch {
+	case err == nil:
 		fmt.Fprintf(s.Err, "driftless: using %s\n", backup.Name)
+	// An older backup loses more writes, and the newest may only be a bad copy, so the choice is the operator's.
+	case errors.As(err, new(*backupfile.DamageError)) && len(names) > 1:
+		err = fmt.Errorf("%w; if you have no intact copy of it, name the previous backup: %s", err, folder+names[1])
 	}
 	return backup, err
 }
