@@ -51,7 +51,8 @@ type Config struct {
 	// Version is the application's version, which the console and the metrics show.
 	Version string
 	// Level, if set, lets operators read and change the log level at /log/level. Pass the variable that the handler of
-	// the server's logger uses. If Level is nil, the log level is fixed.
+	// the server's logger uses. The port refuses a level above the one that the variable has when [New] is called, so
+	// that nobody can hide requests from the log. If Level is nil, the log level is fixed.
 	Level *slog.LevelVar
 	// Certificates holds the TLS settings whose certificates are monitored for expiry. Each key names a use, such as
 	// "clients" or "peers", and becomes a label of the metric. A certificate that expires soon, or is not valid, is
@@ -85,6 +86,7 @@ type Admin struct {
 	config   Config
 	listener net.Listener
 	http     http.Server
+	quietest slog.Level // It is the configured log level.
 	observer *clusterObserver
 	cancel   context.CancelFunc // It stops the observer.
 	tasks    sync.WaitGroup
@@ -105,6 +107,9 @@ func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
 	a.config.shieldStatusAt()
 	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
+	if a.config.Level != nil {
+		a.quietest = a.config.Level.Level()
+	}
 	if a.config.Logger == nil {
 		a.config.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -164,7 +169,7 @@ const index = `/console/                the server and its cluster as a page, fo
 /livez                   200 as long as the server runs
 /readyz                  200 if it has a leader and has applied all that was committed 2 s ago
 /startupz                200 once it has read its log
-/log/level               GET it, or PUT debug, info, warn or error
+/log/level               GET it, or PUT debug, or the configured level to return
 /debug/flight-recorder   the core's recorded inputs, for 'driftless explain'
 /debug/pprof/            profiles
 `

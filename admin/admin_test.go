@@ -106,6 +106,26 @@ func TestTheLevelOfALogChangesWhileItIsWritten(t *testing.T) {
 	}
 }
 
+func TestTheAdminPortCannotMakeTheLogQuieterThanItsSetting(t *testing.T) {
+	c := startCluster(t, nil, 0)
+	t.Parallel()
+	for _, step := range []struct {
+		put    string
+		status int
+		level  slog.Level
+	}{
+		{"error", http.StatusForbidden, slog.LevelInfo},
+		{"debug", http.StatusOK, slog.LevelDebug},
+		{"info+1", http.StatusForbidden, slog.LevelDebug},
+		{"info", http.StatusOK, slog.LevelInfo},
+	} {
+		status, answer := c.request(1, http.MethodPut, "/log/level", step.put)
+		if status != step.status || c.level.Level() != step.level {
+			t.Errorf("got %d %q and the level %v, want %+v", status, answer, c.level.Level(), step)
+		}
+	}
+}
+
 func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
 	c := startCluster(t, nil, 0)
 	t.Parallel()

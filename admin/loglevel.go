@@ -25,7 +25,13 @@ func (a *Admin) setLevel(w http.ResponseWriter, r *http.Request) {
 		respond(w, http.StatusBadRequest, "the level must be debug, info, warn or error: "+err.Error()+"\n")
 		return
 	}
-	if a.config.Level != nil {
+	switch {
+	case a.config.Level == nil:
+	case level > a.quietest: // The port has no authentication, and the log is the audit trail.
+		respond(w, http.StatusForbidden, "this port can't make the log quieter than "+strings.ToLower(a.quietest.String())+
+			": change the setting log-level, and restart the server\n")
+		return
+	default:
 		a.config.Level.Set(level)
 		a.config.Logger.Info("the level of the log was changed", "to", level.String())
 	}
