@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -236,6 +237,26 @@ func TestTheEnvironmentNamesTheService(t *testing.T) {
 		if got := r.hops("span")["one:  > span"].service; got != want {
 			t.Errorf("with %q the service is %q", variable, got)
 		}
+	}
+}
+
+func TestAFailedSpanHasTheReasonButNotTheKey(t *testing.T) {
+	r := receive(t)
+	c, flush := traced(t, r.address, sampleAll)
+	t.Parallel()
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/v1/keys/secret-name?revision=7", strings.NewReader("value"))
+	request.Header.Set("traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
+	response := httptest.NewRecorder()
+	c.Services[c.Leader()].Handler().ServeHTTP(response, request)
+	flush()
+	var got []string
+	for _, span := range r.hops(http.MethodPut) {
+		if message := span.GetStatus().GetMessage(); message != "" {
+			got = append(got, message)
+		}
+	}
+	if want := []string{"MISMATCH"}; !slices.Equal(got, want) || !strings.Contains(response.Body.String(), "secret-name") {
+		t.Errorf("got the statuses %q for %s, want %q for an error that names the key", got, response.Body, want)
 	}
 }
 

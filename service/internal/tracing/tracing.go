@@ -7,6 +7,7 @@
 package tracing
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/sampling"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -65,7 +67,8 @@ func (t *Tracer) Start(ctx context.Context, name, caller string, state ...string
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
 	return ctx, func(err error) {
 		if err != nil {
-			span.SetStatus(codes.Error, status.Convert(err).Message())
+			reason, _ := errorinfo.Reason(err) // The message may name a key.
+			span.SetStatus(codes.Error, cmp.Or(reason, status.Code(err).String()))
 		}
 		span.End()
 	}
