@@ -3,9 +3,18 @@ package access
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/userfile"
+)
+
+const (
+	// PollInterval is how often a server reads its file. A change takes effect within two intervals, because the file
+	// must have the same content in two consecutive reads.
+	PollInterval = time.Second
+	// Patience is how long two servers may report different access rules after both were given the same file.
+	Patience = 3 * PollInterval
 )
 
 // A File is a file of access rules that is polled for changes. It is not safe for concurrent use.

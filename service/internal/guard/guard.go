@@ -47,13 +47,8 @@ type Guard struct {
 	permits map[*Permit]struct{}
 }
 
-const (
-	// RulesInterval is how often the file of access rules is read. A change takes effect within two intervals, because
-	// the file must have the same content in two consecutive reads.
-	RulesInterval = time.Second
-	// operatorLogInterval is how long repetitions of an operator's request are left out of the log.
-	operatorLogInterval = 10 * time.Second
-)
+// operatorLogInterval is how long repetitions of an operator's request are left out of the log.
+const operatorLogInterval = 10 * time.Second
 
 // A Config holds the dependencies and settings of a [Guard].
 type Config struct {
@@ -94,7 +89,7 @@ func (g *Guard) FollowFile(ctx context.Context) {
 	if g.file == nil {
 		return
 	}
-	for g.reportEmptiness(); poll.Pause(ctx, RulesInterval) == nil; g.reportEmptiness() {
+	for g.reportEmptiness(); poll.Pause(ctx, access.PollInterval) == nil; g.reportEmptiness() {
 		if changed, rules, err := g.file.Poll(); changed {
 			g.problems.Update(problems.BadRules, "", err)
 			if err == nil {

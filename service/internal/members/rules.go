@@ -13,7 +13,6 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
-	"github.com/driftless-raft/driftless/service/internal/guard"
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
@@ -22,11 +21,7 @@ import (
 // from becoming a member, and reports a member whose access rules have come to differ. Servers compare the checksums
 // that their statuses report.
 
-const (
-	// rulesPatience is how long two servers may report different access rules after both were given the same file.
-	rulesPatience           = 3 * guard.RulesInterval
-	rulesComparisonInterval = 30 * time.Second
-)
+const rulesComparisonInterval = 30 * time.Second
 
 // checkOwnRules is the joining server's check. It returns an error if the member at an address has access rules that
 // differ from this server's, and this server then stays empty. The argument known is a recent status of that member.
@@ -124,8 +119,8 @@ func (c *Manager) compareRules(ctx context.Context, other raft.Member, address s
 // explain the difference. It returns the last result.
 func lastingDifference(ctx context.Context, compare func() error) error {
 	for started := time.Now(); ; {
-		if err := compare(); err == nil || time.Since(started) >= rulesPatience ||
-			poll.Pause(ctx, guard.RulesInterval/2) != nil {
+		if err := compare(); err == nil || time.Since(started) >= access.Patience ||
+			poll.Pause(ctx, access.PollInterval/2) != nil {
 			return err
 		}
 	}
