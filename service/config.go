@@ -96,6 +96,8 @@ type Config struct {
 	// TLS secures the connections of clients. If TLS is nil, they are neither encrypted nor authenticated. To admit
 	// only clients with a certificate (mutual TLS), set its ClientCAs, and set its ClientAuth to
 	// [tls.RequireAndVerifyClientCert]. The connections between peers have their own setting, Server.TLS.
+	//
+	// A connection is closed when the client's certificate expires.
 	TLS *tls.Config
 	// ForwardTLS returns the TLS settings with which this server connects to the client ports of other members, for
 	// example to forward a request to the leader. It is called for each connection, so that certificates can be
@@ -117,8 +119,8 @@ type Config struct {
 	// Operators. See docs/operate/access.md for the format. The service reloads the file when it changes. If Access is
 	// empty, every client may read and write all keys, or send any command or query to Machine.
 	//
-	// Access requires Operators, and makes the service stricter in two ways: a connection is closed when its
-	// certificate expires, and a new member must have the same rules.
+	// Access requires Operators, and a new member must have the same rules. Whoever reaches the peer port can bypass the
+	// rules, so Access also requires Server.TLS if that port is open to other machines.
 	Access string
 	// Origins lists the web origins, such as "https://example.com", whose pages may call the HTTP API from a browser
 	// (CORS). The entry "*" allows all origins. By default, no other origin is allowed.
@@ -173,7 +175,24 @@ func (c *Config) prepare() error {
 	if c.Restore != "" && len(c.Members) == 0 {
 		return errors.New("service: Config.Restore needs Config.Members: without them, use 'driftless cluster restore'")
 	}
-	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers())
+	return cmp.Or(
+		hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers(),
+		c.checkPeerPort(),
+	)
+}
+
+// checkPeerPort returns an error if other machines could bypass the access rules through the peer port. It can't see
+// what an application's own transport does, so it assumes that such a transport is protected.
+func (c *Config) checkPeerPort() error {
+	peers := &c.Server
+	if c.Access == "" || peers.TLS != nil || peers.Listener != nil || peers.Dial != nil || peers.Address == "" {
+		return nil
+	}
+	if host, _ := splitAddress(peers.Address); host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return nil
+	}
+	return fmt.Errorf("service: Config.Access needs Config.Server.TLS, because anyone who reaches %s could otherwise "+
+		"act as a member", peers.Address)
 }
 
 // setDefaults fills in the settings that the application has left empty. c.Listener must be set already.

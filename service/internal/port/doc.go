@@ -13,7 +13,7 @@
 //	peekedConnection     unless TLS has negotiated the protocol: replays the first bytes
 //	tls.Conn             TLS only
 //	queuedConnection     TLS only: holds the handshake's turn
-//	expiringConnection   can close the connection when the client's certificate expires
+//	expiringConnection   closes the connection when the client's certificate expires
 //	countedConnection    counts towards the limit of open connections
 //	the TCP socket
 //

@@ -38,9 +38,7 @@ const detectTimeout = 10 * time.Second
 type Mux struct {
 	listener net.Listener
 	// tls is nil for plaintext.
-	tls *tls.Config
-	// expires is Config.Expires.
-	expires      bool
+	tls          *tls.Config
 	problems     *problems.List
 	warnings     ratelog.Logger
 	causes       failures.Causes
@@ -56,8 +54,6 @@ type Config struct {
 	Listener net.Listener
 	// TLS secures the connections. If it is nil, they use plaintext.
 	TLS *tls.Config
-	// Expires makes the Mux close a connection when the client's certificate expires.
-	Expires bool
 	// Problems is told when a connection can't be accepted, and supplies the logger.
 	Problems *problems.List
 	// Causes is told why a client was refused.
@@ -73,7 +69,7 @@ func New(c *Config) *Mux {
 		settings = newHandshakeTurns().limit(withProtocols(settings))
 	}
 	return &Mux{
-		listener: listener, tls: settings, expires: c.Expires, problems: c.Problems, causes: c.Causes,
+		listener: listener, tls: settings, problems: c.Problems, causes: c.Causes,
 		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax()),
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
@@ -158,9 +154,7 @@ func (m *Mux) dispatch(ctx context.Context, connection net.Conn) {
 		}
 		return
 	}
-	if m.expires {
-		expiring.expireWith(callerOf(handshakeOf(detected)))
-	}
+	expiring.expireWith(callerOf(handshakeOf(detected)))
 	to.deliver(detected)
 }
 

@@ -71,6 +71,7 @@ func (p *Process) newConfig() *service.Config {
 	var files environment.FileSystem = m.Disk.Mount()
 	if m.settings != nil {
 		config.Access, files = rulesPath, rulesFileSystem{files, m.settings}
+		config.Server.Dial = p.dial // With a transport of its own, a service accepts rules without TLS between peers.
 	}
 	if cluster.Machine != plan.Store {
 		p.StateMachine = m.newStateMachine(cluster.Machine)
