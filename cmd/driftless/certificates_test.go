@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
@@ -60,6 +61,37 @@ func TestAClusterRunsOnIssuedCertificatesAndOnRenewedOnes(t *testing.T) {
 	}
 	u.serve("--config", u.tlsSettings(directory, 3), "--join", addressOf(u.port+101), "--id", "3")
 	u.awaitVoters(3)
+}
+
+func TestARenewalKeepsEachLifetimeUnlessAnotherIsGiven(t *testing.T) {
+	t.Parallel()
+	directory := clitest.NewCertificates(t)
+	const year = 365 * 24 * time.Hour
+	for _, step := range []struct {
+		flags        string
+		guest, admin time.Duration
+	}{
+		{"--client guest --valid-for 6s", 6 * time.Second, year},
+		{"--renew", 6 * time.Second, year},
+		{"--renew --client guest", 6 * time.Second, year},
+		{"--renew --valid-for 2d", 48 * time.Hour, 48 * time.Hour},
+		{"--client guest", year, 48 * time.Hour},
+	} {
+		began := time.Now().Truncate(time.Second)
+		if code, _, said := command(t, "certificates --dir "+directory+" "+step.flags); code != cli.ExitOK {
+			t.Fatalf("%s: exit code %d, %s", step.flags, code, said)
+		}
+		for name, want := range map[string]time.Duration{"guest": step.guest, "admin": step.admin} {
+			file := filepath.Join(directory, "clients", name, "client.pem")
+			pair, err := tls.LoadX509KeyPair(file, file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := pair.Leaf.NotAfter.Sub(began); (got - want).Abs() > testTimeout {
+				t.Errorf("%s: %s is valid for %v, want %v", step.flags, name, got, want)
+			}
+		}
+	}
 }
 
 func TestNewAuthoritiesAreAnnounced(t *testing.T) {

@@ -25,6 +25,19 @@ type Authority struct {
 // lifetime is how long a new CA is valid, and also the certificates from [Authority.Issue].
 const lifetime = 10 * 365 * 24 * time.Hour
 
+// backdating is how long before its issue a certificate becomes valid, which allows for clocks that are behind.
+const backdating = time.Hour
+
+// Lifetime returns the lifetime with which [Authority.IssueFor] has issued a certificate. For a certificate from
+// elsewhere, it may return up to an hour less than the period of validity.
+func Lifetime(c *x509.Certificate) time.Duration {
+	valid := c.NotAfter.Sub(c.NotBefore)
+	if valid > backdating {
+		return valid - backdating
+	}
+	return valid
+}
+
 // NewAuthority creates a self-signed CA with the given common name. The CA is valid for ten years.
 func NewAuthority(name string) (*Authority, error) {
 	template, err := newTemplate(name)
@@ -67,7 +80,7 @@ func newTemplate(name string) (*x509.Certificate, error) {
 	return &x509.Certificate{
 		SerialNumber: serial,
 		Subject:      pkix.Name{Organization: []string{"Driftless"}, CommonName: name},
-		NotBefore:    time.Now().Add(-time.Hour), // This allows for clocks that are behind.
+		NotBefore:    time.Now().Add(-backdating),
 		NotAfter:     time.Now().Add(lifetime),
 	}, nil
 }
@@ -98,7 +111,7 @@ func (a *Authority) IssueFor(valid time.Duration, uses []x509.ExtKeyUsage, name 
 	if err != nil {
 		return nil, err
 	}
-	template.NotAfter = time.Now().Add(min(valid, left))
+	template.NotAfter = template.NotBefore.Add(backdating + min(valid, left))
 	template.KeyUsage, template.ExtKeyUsage = x509.KeyUsageDigitalSignature, uses
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {

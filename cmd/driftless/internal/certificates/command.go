@@ -25,12 +25,12 @@ import (
 
 // Command is `driftless certificates`.
 type Command struct {
-	Dir      string        `default:"certificates" placeholder:"DIR" help:"Directory for the CAs and certificates (default: ${default})."`
-	Server   []string      `sep:"none" placeholder:"HOST,HOST" help:"DNS names and IP addresses of one server. Repeat the flag for each server."`
-	Client   []string      `sep:"none" placeholder:"NAME" help:"Name of a client. Repeat the flag for each client."`
-	Renew    bool          `help:"Rotate the server and client certificates: reissue them with the same names and CAs."`
-	ValidFor time.Duration `default:"8760h" placeholder:"TIME" help:"Certificate lifetime (default: ${default}, one year). A certificate never outlives its CA, which lasts ten years."`
-	JSON     bool          `help:"Print one JSON object instead of text."`
+	Dir      string         `default:"certificates" placeholder:"DIR" help:"Directory for the CAs and certificates (default: ${default})."`
+	Server   []string       `sep:"none" placeholder:"HOST,HOST" help:"DNS names and IP addresses of one server. Repeat the flag for each server."`
+	Client   []string       `sep:"none" placeholder:"NAME" help:"Name of a client. Repeat the flag for each client."`
+	Renew    bool           `help:"Rotate the server and client certificates: reissue them with the same names, CAs and lifetimes."`
+	ValidFor *time.Duration `placeholder:"TIME" help:"Certificate lifetime (default: one year, or the previous lifetime with --renew). A certificate never outlives its CA, which lasts ten years."`
+	JSON     bool           `help:"Print one JSON object instead of text."`
 }
 
 // Help returns the long description for `driftless certificates --help`.
@@ -55,8 +55,8 @@ func (c *Command) Validate() error {
 		return errors.New("--dir is empty")
 	case len(c.Server)+len(c.Client) == 0 && !c.Renew:
 		return errors.New("specify which certificates to issue, as in --server 10.0.0.1 --server 10.0.0.2 --server 10.0.0.3 --client admin, or give --renew")
-	case c.ValidFor < time.Second:
-		return fmt.Errorf("--valid-for is %v, and must be at least a second", c.ValidFor)
+	case c.ValidFor != nil && *c.ValidFor < time.Second:
+		return fmt.Errorf("--valid-for is %v, and must be at least a second", *c.ValidFor)
 	}
 	for _, hosts := range c.Server {
 		for _, host := range cli.SplitList(hosts) {
@@ -200,13 +200,29 @@ func (c *Command) authority(name string) (*certificate.Authority, error) {
 	return authority, err
 }
 
+// defaultLifetime is that of a new certificate.
+const defaultLifetime = 365 * 24 * time.Hour
+
+// lifetimeFor returns how long the next certificate in a file is valid. A renewal keeps the lifetime, because a short
+// one limits the access of its holder.
+func (c *Command) lifetimeFor(file string) time.Duration {
+	if c.ValidFor != nil {
+		return *c.ValidFor
+	}
+	old, err := userfile.ReadKeyPair(file, file)
+	if !c.Renew || err != nil {
+		return defaultLifetime
+	}
+	return certificate.Lifetime(old.Leaf)
+}
+
 // issue writes a certificate, and a copy of its authority's certificate beside it.
 func (c *Command) issue(authority *certificate.Authority, order *certificateRequest) (issuedCertificate, error) {
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if len(order.hosts) > 0 {
 		uses = append(uses, x509.ExtKeyUsageServerAuth)
 	}
-	text, err := authority.IssueFor(c.ValidFor, uses, order.name, order.hosts...)
+	text, err := authority.IssueFor(c.lifetimeFor(order.file), uses, order.name, order.hosts...)
 	if err != nil {
 		return issuedCertificate{}, err
 	}
