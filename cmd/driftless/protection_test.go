@@ -60,6 +60,25 @@ func TestADirectoryThatHasHadAccessRulesStartsWithoutThemOnlyAfterAccessNone(t *
 	}
 }
 
+func TestOnlyItsOwnerCanReadADataDirectory(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), clitest.NewCertificates(t)
+	end := u.serve("--config", u.tlsSettings(directory, 1))
+	u.useTLS(directory, 1)
+	u.mustRun("kv put key value")
+	u.mustRun("cluster snapshot")
+	end()
+	err := filepath.Walk(u.disk(1), func(path string, info os.FileInfo, err error) error {
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%s has the mode %v, want no rights for the group or others", path, info.Mode())
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestTheStatusShowsAWrongRenewalWithoutARestart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

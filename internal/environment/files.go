@@ -111,7 +111,7 @@ const PartSuffix = ".part"
 // ReplaceFile writes a small file as a whole or not at all. It is durable once the directory is synced.
 func ReplaceFile(directory Directory, name string, content []byte) error {
 	part := name + PartSuffix
-	file, err := directory.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+	file, err := directory.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func lockDirectory(files environment.FileSystem, path string, writing bool) (loc
 	if writing {
 		flags = os.O_RDWR | os.O_CREATE
 	}
-	file, err := files.OpenFile(filepath.Join(path, lockFile), flags, 0o640)
+	file, err := files.OpenFile(filepath.Join(path, lockFile), flags, 0o600)
 	switch {
 	case !writing && errors.Is(err, fs.ErrNotExist):
 		return held, nil
