@@ -71,10 +71,14 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 	u := newUser(t)
 	kill := func(server *exec.Cmd) { server.Process.Kill(); server.Wait() }
 	first, century := addressOf(u.port+101), "--backup-every=876000h"
-	server := u.serveWithBackups(1, "--backup-to=")
+	server := u.serveWithBackups(1, century)
 	u.mustRun("context add old " + first)
 	u.mustRun("cluster bootstrap 1=" + first)
 	u.mustRun("kv put key value")
+	u.awaitStatusText("mount or create that directory")
+	if cli.Exists(filepath.Join(u.home, "backups")) {
+		t.Fatal("the server has created the directory for its backups, want it to fail")
+	}
 	left := filepath.Join(u.home, "backups", u.status().Cluster+"-20261225T214125Z-1.unverified") // as by a kill
 	kill(server)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(left), 0o700), os.WriteFile(left, []byte("kvst"), 0o600)); err != nil {

@@ -1,6 +1,7 @@
 // Database replicates a bbolt database across three servers. The database may be far larger than memory, and a
 // server does not have to read it in when it restarts.
 //
+//	mkdir -p backups
 //	for id in 1 2 3; do go run . -id $id & done
 //	curl localhost:7401/v1/apply -d 'colour=blue'
 //	curl localhost:7402/v1/query -d 'colour'
@@ -55,7 +56,7 @@ func main() {
 	var o options
 	id := flag.Int("id", 1, "this server's position in -members, starting at 1")
 	members := flag.String("members", "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403", "the client addresses of all servers")
-	flag.StringVar(&o.backups, "backups", "backups", "where to store backups: a shared directory, or s3://BUCKET/PREFIX")
+	flag.StringVar(&o.backups, "backups", "backups", "where to store backups: an existing directory, or s3://BUCKET/PREFIX")
 	flag.DurationVar(&o.backupEvery, "backup-every", time.Hour, "the interval between backups")
 	flag.StringVar(&o.service.Restore, "restore", "", "a backup from which to restore a new cluster")
 	flag.Parse()

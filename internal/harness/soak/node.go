@@ -96,6 +96,7 @@ func (r *run) command(n *node, flags ...string) *exec.Cmd {
 		settings["trust-vm-clock"] = true // the servers share one machine, so none is paused with its clock alone
 	}
 	if n.program == r.Program {
+		r.must(os.MkdirAll(r.path("backups"), 0o700))
 		settings["backup-to"], settings["backup-every"], settings["backup-keep"] = r.path("backups"), "5s", 2
 	}
 	file := r.path(fmt.Sprintf("node%d.yaml", n.Number))

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,7 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// A folder is a destination in the file system. The first backup creates it.
+// A folder is a destination in the file system. It is never created, because a missing folder may be a share that is not
+// mounted, and the backups would then stay on the disk whose loss they are meant to survive.
 type folder struct {
 	files     environment.FileSystem
 	directory string
@@ -28,15 +30,10 @@ func (f folder) String() string { return f.directory }
 
 func (f folder) path(name string) string { return filepath.Join(f.directory, name) }
 
-func (f folder) isMissing() bool {
-	_, err := f.files.Stat(f.directory)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 	entries, err := f.files.ReadDir(f.directory)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil, fmt.Errorf("%w: mount or create that directory", err)
 	}
 	var names []string
 	for _, entry := range entries {
@@ -48,9 +45,6 @@ func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 }
 
 func (f folder) write(_ context.Context, name string, from io.Reader) error {
-	if err := f.files.MkdirAll(f.directory, 0o750); err != nil { // The later rename makes the new folder durable.
-		return err
-	}
 	to, err := f.files.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

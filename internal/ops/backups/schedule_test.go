@@ -384,7 +384,7 @@ func TestASlowLeaderThatWasReplacedAddsNoSecondBackup(t *testing.T) {
 
 func TestAShareThatIsNoLongerMountedIsAProblemUntilItIsBack(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "share")
+		path := t.TempDir()
 		config, _ := leaderConfig(t, folderAt(path), storeOf())
 		s, _ := start(t, config)
 		expect := func(when string, want bool) {
@@ -395,7 +395,7 @@ func TestAShareThatIsNoLongerMountedIsAProblemUntilItIsBack(t *testing.T) {
 			}
 		}
 		expect("at first", false)
-		unmounted := os.Rename(path, path+".away")
+		unmounted := errors.Join(os.Rename(path, path+".away"), os.Mkdir(path, 0o700)) // The mount point remains.
 		expect("without the share", true)
 		if err := errors.Join(unmounted, os.RemoveAll(path), os.Rename(path+".away", path)); err != nil {
 			t.Fatal(err)

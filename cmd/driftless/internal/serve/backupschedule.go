@@ -18,7 +18,7 @@ import (
 
 // backupSettings are the [Settings] of scheduled backups.
 type backupSettings struct {
-	BackupTo      string         `group:"Backups" placeholder:"DIR|URL" help:"Directory or s3://BUCKET/PREFIX where the leader stores verified backups (default: off). Use the same value on all servers."`
+	BackupTo      string         `group:"Backups" placeholder:"DIR|URL" help:"Existing directory or s3://BUCKET/PREFIX where the leader stores verified backups (default: off). Use the same value on all servers."`
 	BackupEvery   *time.Duration `group:"Backups" placeholder:"TIME" help:"Interval between scheduled backups, in whole seconds (default: 1h)."`
 	BackupKeep    *int           `group:"Backups" placeholder:"N" help:"Number of most recent backups to keep, regardless of their age (default: 24)."`
 	BackupKeepFor time.Duration  `group:"Backups" placeholder:"TIME" help:"Also keep all backups that are younger than this, such as 7d."`
