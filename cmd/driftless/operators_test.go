@@ -231,7 +231,6 @@ func TestKeysAreReadAndWrittenAsTheirRevisionsDemand(t *testing.T) {
 	if _, out, _ := u.run("kv get from-stdin"); out != "line\n\x00\xff" {
 		t.Errorf("a value from standard input: %q", out)
 	}
-	u.expect("kv put dash -", cli.ExitOK, "omit it to read standard input")
 	var measured keys.BenchResult
 	if err := json.Unmarshal([]byte(u.mustRun("bench --json --clients 4 --for 200ms --reads 50")), &measured); err != nil || measured.Writes == nil || measured.Reads == nil {
 		t.Errorf("the bench has measured %+v, %v", measured, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/raft"
@@ -27,6 +28,20 @@ func TestATapeIsReplayedAndItsTraceAndJournalsAreToo(t *testing.T) {
 		if code, out, err := command(t, "replay "+filepath.Join(directory, file)); code != cli.ExitOK {
 			t.Errorf("%s: exit code %d, %.200q, %q", file, code, out, err)
 		}
+	}
+}
+
+func TestATraceIsPrintedAsText(t *testing.T) {
+	var text strings.Builder
+	lines := trace.NewLines(&text, trace.Heading{Servers: 1})
+	lines.WriteEvent(&trace.Event{Kind: trace.Verdict, Rule: "rule", Text: "a\x1bc"})
+	if err := lines.Close(); err != nil {
+		t.Fatal(err)
+	}
+	name := filepath.Join(t.TempDir(), "run.trace")
+	clitest.WriteText(t, name, text.String())
+	if _, got, said := command(t, "replay "+name); strings.Contains(got, "\x1b") || !strings.Contains(got, `a\x1bc`) {
+		t.Errorf("got %q and %q, want the escape character spelled out", got, said)
 	}
 }
 

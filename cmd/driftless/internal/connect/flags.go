@@ -29,7 +29,7 @@ import (
 // Flags say which cluster a command is for, and how long it may take.
 type Flags struct {
 	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
-	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: HTTPS_PROXY, unless NO_PROXY lists the server)."`
 	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (default: ${default})."`
 	JSON    bool          `help:"Print JSON, one object per line."`
 

@@ -23,7 +23,7 @@ type watchCommand struct {
 	After   *uint64 `placeholder:"REVISION" help:"Resume after this revision, provided that the cluster still has all later changes. 0 starts from the first change."`
 	Cluster string  `placeholder:"NUMBER" help:"Cluster ID that the revision belongs to, as shown by 'driftless cluster status'. The watch fails on any other cluster."`
 	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
-	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: HTTPS_PROXY, unless NO_PROXY lists the server)."`
 	JSON    bool    `help:"Print JSON, one object per line."`
 }
 

@@ -40,7 +40,7 @@ type Command struct {
 	NoWait  bool          `help:"Exit with code 1 instead of waiting if the lock is already held."`
 	Timeout time.Duration `placeholder:"TIME" help:"Time to wait for the lock (default: no limit)."`
 	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
-	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: HTTPS_PROXY, unless NO_PROXY lists the server)."`
 
 	KeepDaemons bool `help:"When the command exits on its own, leave its background processes running without the lock."`
 }

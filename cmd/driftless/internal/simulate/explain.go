@@ -27,7 +27,7 @@ type ExplainCommand struct {
 	Until      moment        `placeholder:"WHEN" help:"Ignore incidents after this time."`
 	Save       string        `placeholder:"FILE" help:"Also save the recordings as one archive, without keys or values. With -, write only the archive to standard output."`
 	Context    string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
-	Proxy      string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Proxy      string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: HTTPS_PROXY, unless NO_PROXY lists the server)."`
 	Timeout    time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for each server (default: ${default})."`
 	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (default: named after the recording or seed)."`
 	Open       bool          `help:"Open the report in a browser."`

@@ -224,7 +224,7 @@ func (c *ReplayCommand) eventWriter(heading trace.Heading, out io.Writer, output
 			lines.WriteEvent(e)
 		}
 		if verbose {
-			fmt.Fprintln(out, e)
+			fmt.Fprintln(cli.AsText(out), e)
 		}
 	}
 }
@@ -290,7 +290,7 @@ func (c *ReplayCommand) showTrace(in io.Reader, out io.Writer, r *ReplayResult) 
 			r.Rule, r.What = e.Rule, e.Text
 		}
 		if !c.JSON {
-			fmt.Fprintln(out, e)
+			fmt.Fprintln(cli.AsText(out), e)
 		}
 		return true
 	})
