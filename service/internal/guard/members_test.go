@@ -1,11 +1,15 @@
 package guard_test
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
@@ -43,6 +47,29 @@ func TestAServerWithoutTheClustersRulesStaysEmpty(t *testing.T) {
 			expect.Outcome(g, err, protocol.BadMembers, want)
 			if got := g.Status(4).Identity; got.Cluster != 0 {
 				g.Errorf("got the identity %v, want none", got)
+			}
+		})
+	}
+}
+
+func TestListedServersFormAClusterOnlyIfAllHaveTheRules(t *testing.T) {
+	for withoutRules, want := range map[raft.ID]string{0: "<nil>", 1: "it has no access rules"} {
+		g := &guardedCluster{}
+		fixtures.WithServices(t, 3, func(id raft.ID, c *service.Config) {
+			c.Members = []string{memhosts.Address(1), memhosts.Address(2), memhosts.Address(3)}
+			if c.TLS, c.Operators = g.settings("server", memhosts.Host(id)), []string{"server"}; id != withoutRules {
+				c.Access = rulesPath
+			}
+		}, func(c *fixtures.Cluster) {
+			authority, err := certificate.NewAuthority("test")
+			expect.Success(c, err)
+			g.Cluster, g.authority = c, authority
+			g.saveRules(twoApplications)
+			c.Start()
+			ctx, cancel := context.WithTimeout(c.Ctx, 20*time.Second)
+			defer cancel()
+			if got := fmt.Sprint(c.Services[1].Ready(ctx)); !strings.Contains(got, want) {
+				c.Errorf("got %s, want %s", got, want)
 			}
 		})
 	}
