@@ -3,30 +3,25 @@ package client
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 var direct dialer = environment.Environment{}.Dial
 
 func unchanged(dial dialer) dialer { return dial }
-
-func dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
-	tunnel := func(ctx context.Context, address string) (net.Conn, error) {
-		return direct.dialThrough(ctx, proxy, address)
-	}
-	return dialers{direct, tunnel}.dialThroughOrDirectly(ctx, proxy, address)
-}
 
 // greeter returns the address of a server that sends a word to each connection.
 func greeter(t *testing.T, word string) string {
@@ -45,33 +40,18 @@ func greeter(t *testing.T, word string) string {
 	return listener.Addr().String()
 }
 
-// fakeProxy answers CONNECT with a text if it has the right password. With an empty text it never answers.
+// fakeProxy answers CONNECT with a text if it has the right password.
 func fakeProxy(t *testing.T, text string) *url.URL {
 	t.Helper()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		connection, _, _ := http.NewResponseController(w).Hijack()
 		defer connection.Close()
-		if text == "" {
-			_, _ = io.Copy(io.Discard, connection)
-		} else if r.Method == http.MethodConnect && r.Header.Get("Proxy-Authorization") == "Basic dXNlcjpzZWNyZXQ=" {
+		if r.Method == http.MethodConnect && r.Header.Get("Proxy-Authorization") == "Basic dXNlcjpzZWNyZXQ=" {
 			_, _ = io.WriteString(connection, text)
 		}
 	}))
 	t.Cleanup(proxy.Close)
 	return &url.URL{Scheme: "http", Host: proxy.Listener.Addr().String(), User: url.UserPassword("user", "secret")}
-}
-
-func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	for answer, expected := range map[string]string{"HTTP/1.1 200 OK\r\n\r\nproxied": "proxied", "HTTP/1.1 403 Forbidden\r\n\r\n": "direct", "": "direct"} {
-		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-		connection, err := dialThroughOrDirectly(ctx, fakeProxy(t, answer), greeter(t, "direct"))
-		if cancel(); err != nil {
-			t.Fatalf("after %q: %v", answer, err)
-		}
-		expectGreeting(t, connection, nil, expected)
-	}
 }
 
 func TestAConfiguredProxyIsNeverBypassedAndErrorsNameIt(t *testing.T) {
@@ -111,34 +91,35 @@ func TestALocalServerIsDialledDirectlyUnlessAProxyIsConfigured(t *testing.T) {
 	}
 }
 
-// A nearDeadlineContext has a near deadline when it is first asked, and none later, so that a slow machine can't miss it.
-type nearDeadlineContext struct {
-	context.Context
-	asked bool
+func TestAnHTTPSProxyGetsItsPasswordOnlyOverVerifiedTLS(t *testing.T) {
+	var asked atomic.Bool
+	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
+	proxy.Config.ErrorLog = log.New(io.Discard, "", 0)
+	proxy.StartTLS()
+	defer proxy.Close()
+	dial, err := dialerFor(direct, "https://user:secret@"+proxy.Listener.Addr().String(), unchanged)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = dial(t.Context(), "server:7400")
+	if _, is := errors.AsType[*tls.CertificateVerificationError](err); !is || asked.Load() {
+		t.Errorf("got %v, and the request was sent: %v; want the proxy's certificate to be refused first", err, asked.Load())
+	}
 }
 
-func (c *nearDeadlineContext) Deadline() (time.Time, bool) {
-	first := !c.asked
-	c.asked = true
-	return time.Now().Add(4 * time.Millisecond), first
-}
-
-func TestASilentProxyLeavesTimeForADirectConnection(t *testing.T) {
-	connection, err := dialThroughOrDirectly(t.Context(), fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied"), greeter(t, "direct"))
-	expectGreeting(t, connection, err, "proxied")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	connection, err = dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
-	expectGreeting(t, connection, err, "direct")
-}
-
-func TestAnErrorNamesBothTheDirectAttemptAndTheProxy(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	proxy, address := fakeProxy(t, ""), greeter(t, "direct")
-	_, err := dialThroughOrDirectly(ctx, proxy, address)
-	if err == nil || !strings.Contains(err.Error(), address) || !strings.Contains(err.Error(), "; and by HTTPS_PROXY, the proxy "+proxy.Host+" can't be reached: ") {
-		t.Errorf("got %v", err)
+func TestAProxyWithoutAPortHasThatOfItsScheme(t *testing.T) {
+	for setting, want := range map[string]string{"http://proxy": "proxy:80", "https://proxy": "proxy:443"} {
+		var got string
+		dial, err := dialerFor(func(_ context.Context, address string) (net.Conn, error) {
+			got = address
+			return nil, net.ErrClosed
+		}, setting, unchanged)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := dial(t.Context(), "server:7400"); got != want {
+			t.Errorf("%s: dialled %q with %v, want %q", setting, got, err, want)
+		}
 	}
 }
 
@@ -156,7 +137,7 @@ func TestAFailedTunnelIsClosedAndItsErrorSaysWhy(t *testing.T) {
 		closed := make(chan error, 1)
 		go func() { closed <- answerConnect(listener, answer, cancel) }()
 		proxy := &url.URL{Scheme: "http", Host: listener.Addr().String()}
-		if _, err := direct.dialThrough(ctx, proxy, "server:7400"); err == nil || err.Error() != "the proxy "+proxy.Host+" does not connect to server:7400: "+want {
+		if _, err := direct.dialThrough(ctx, proxy, "server:7400"); err == nil || err.Error() != want {
 			t.Errorf("after %q: %v", answer, err)
 		}
 		if err := <-closed; err != nil {
