@@ -1,13 +1,18 @@
 package client
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
+
+// unrelated is the only cluster in playRefusals that was not restored.
+const unrelated = 5
 
 // playRefusals runs steps, and returns what the client does after each refusal: wait, fail, or the cluster that it changes to.
 //
@@ -30,6 +35,13 @@ func playRefusals(f *fakeCluster, c *Client, steps string) string {
 		case address == "ok":
 			c.servers.confirmCluster(cluster)
 		default:
+			restored := &api.StatusResponse{Cluster: cluster, Last: uint64(time.Now().UnixMicro())}
+			if cluster == unrelated {
+				restored.Last = 1
+			}
+			c.servers.mutex.Lock()
+			c.servers.members.byCluster[cluster] = restored
+			c.servers.mutex.Unlock()
 			before, failure, result := c.servers.cluster.Load(), &Error{Reason: reason, cluster: cluster, retryDelay: time.Second}, "wait"
 			if c.servers.handleClusterRefusal(f.serverOf(c, address), failure); failure.permanent() {
 				result = "fail"
@@ -50,6 +62,8 @@ func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 		steps, want string
 	}{
 		"all belong to another cluster":        {"a b", 0, "ok:7 a:9 a:9 b:9", "wait wait 9"},
+		"all belong to an unrelated cluster":   {"a b", 0, "ok:7 a:5 b:5 a:5 b:5", "wait fail wait fail"},
+		"one belongs to an unrelated cluster":  {"a down", 0, "ok:7 a:5 4s a:5", "wait wait"},
 		"the configuration names the cluster":  {"a b", 7, "a:9 b:9 a:9 b:9", "wait fail wait fail"},
 		"none has a cluster":                   {"a b", 0, "a:NO_CLUSTER b:NO_CLUSTER", "wait fail"},
 		"none has a cluster any more":          {"a b", 0, "ok:7 a:NO_CLUSTER b:NO_CLUSTER", "wait wait"},
@@ -101,7 +115,7 @@ func TestReadsFollowAReplacedClusterUnlessItIsConfigured(t *testing.T) {
 			for _, r := range f.received() {
 				named = append(named, r.cluster)
 			}
-			if got, want := strings.Join(named, " "), "0 7 25 25"; got != want {
+			if got, want := strings.Join(slices.Compact(named), " "), "0 7 25"; got != want {
 				t.Errorf("the requests name the clusters %s, want %s", got, want)
 			}
 			_, _, err := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Get(f.ctx, "key", freshness)

@@ -118,6 +118,7 @@ func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl tim
 func (a *acquisition) create(ctx context.Context) error {
 	answer, err := a.lock.client.send(ctx, &a.creation)
 	a.lock.token, a.lock.cluster = answer.GetTransact().GetRevision(), a.creation.cluster
+	a.lock.client.servers.noteRevision(a.lock.token) // A waiter's answer does not come through a pipeline.
 	return err
 }
 

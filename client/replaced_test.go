@@ -1,9 +1,11 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,10 +14,33 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// These tests replace a cluster by another one at the same addresses, as a restore does, while clients
-// and watchers continue.
+// These tests replace a cluster by another one at the same addresses, while clients and watchers continue.
+
+// restoreAt replaces the cluster by cluster 8, which is restored at some time from the backup of an empty store.
+func (c *cluster) restoreAt(now time.Time) {
+	c.Helper()
+	store := kv.New(1)
+	backup := make([]byte, store.SnapshotBytes())
+	backup = backup[:store.Save(backup)]
+	initial := raft.Configuration{Voters: 0b111}
+	for id := raft.ID(1); id <= 3; id++ {
+		c.Kill(id)
+		c.Disk(id).Wipe()
+		initial.Members[id-1] = raft.Member{ID: id, Incarnation: 1}
+	}
+	c.Start()
+	for _, self := range initial.Members[:3] {
+		err := c.Services[self.ID].Server().Restore(c.Ctx, bytes.NewReader(backup), raft.Index(now.UnixMicro()),
+			&raft.Identity{Cluster: 8, Self: self}, &initial)
+		if err != nil {
+			c.Fatal(err)
+		}
+	}
+	c.Leader()
+}
 
 func reasonOf(err error) string {
 	if failure, is := errors.AsType[*client.Error](err); is {
@@ -63,7 +88,7 @@ func TestPutsOfOldAndNewClientsAreStoredAfterTheClusterWasReplaced(t *testing.T)
 		old := c.newClient()
 		c.burst(old, "before")
 		c.burst(old, "before")
-		c.Replace(8)
+		c.restoreAt(time.Now())
 		fresh := c.newClient()
 		var keys []string
 		for round := range 4 { // the counters of both meet
@@ -86,19 +111,19 @@ func TestALockFromTheReplacedClusterIsNotHeldInTheNewOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Replace(8)
+		c.restoreAt(time.Now())
 		fresh := c.newClient()
-		if taken, now, err := fresh.CompareAndSwap(t.Context(), "lock", 0, []byte("fresh")); err != nil || !taken || now != revision {
-			t.Fatalf("a free lock: %v at revision %d, %v", taken, now, err)
+		taken, held, err := fresh.CompareAndSwap(t.Context(), "lock", 0, []byte("fresh"))
+		if err != nil || !taken || held <= revision {
+			t.Fatalf("a free lock: got %v at revision %d and %v, want it above revision %d", taken, held, err, revision)
 		}
-		// The lock has the revision that the old client knows, and is another client's.
 		if kept, _, err := old.CompareAndSwap(t.Context(), "lock", revision, []byte("old")); kept || reasonOf(err) != "WRONG_CLUSTER" {
 			t.Errorf("the old client keeps the lock: %v, %v", kept, err)
 		}
 		if found, _, err := old.Delete(t.Context(), "nothing"); found || err != nil {
 			t.Errorf("a key that was never there was deleted: %v, %v", found, err)
 		}
-		if taken, now, err := old.CompareAndSwap(t.Context(), "lock", 0, []byte("old")); taken || now != revision || err != nil {
+		if taken, now, err := old.CompareAndSwap(t.Context(), "lock", 0, []byte("old")); taken || now != held || err != nil {
 			t.Errorf("the old client takes a lock that is held: %v at revision %d, %v", taken, now, err)
 		}
 		if !c.has("lock", "fresh") {
@@ -141,7 +166,7 @@ func TestClientsUnderLoadLoseNoChangeThatBeginsAfterTheClusterWasReplaced(t *tes
 			c.Until("callers go on", func() bool { return puts.get() >= before+500 })
 		}
 		more()
-		c.Replace(8)
+		c.restoreAt(time.Now())
 		replaced.Store(true)
 		more()
 		stop()
@@ -155,7 +180,7 @@ func TestClientsUnderLoadLoseNoChangeThatBeginsAfterTheClusterWasReplaced(t *tes
 	})
 }
 
-// Another goroutine of the program has already used the new cluster, and that has reached the page's revision.
+// Another goroutine of the program has already used the new cluster.
 func TestAWatchAfterAPageOfAReplacedClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	withCluster(t, nil, func(t *testing.T, c *cluster) {
@@ -170,7 +195,7 @@ func TestAWatchAfterAPageOfAReplacedClusterIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Replace(8)
+		c.restoreAt(time.Now())
 		put()
 		put()
 		for event, err := range one.WatchAfter(t.Context(), "", page) {
@@ -188,15 +213,10 @@ func TestAWatchEndsWhenItsClusterWasReplaced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withCluster(t, nil, func(t *testing.T, c *cluster) {
-				for range 7 {
-					if _, err := c.Put(t.Context(), "key", nil); err != nil {
-						t.Fatal(err)
-					}
-				}
-				watcher := c.newClient()
+				c.putTimes(c.Client, 7)
 				seen, ended := make(chan uint64, 100), make(chan error, 1)
 				go func() {
-					for event, err := range watcher.Watch(t.Context(), "", 0) {
+					for event, err := range c.Watch(t.Context(), "", 0) {
 						if err != nil {
 							ended <- err
 							return
@@ -208,25 +228,94 @@ func TestAWatchEndsWhenItsClusterWasReplaced(t *testing.T) {
 					revision = <-seen
 				}
 				c.Replace(8)
-				writer := c.newClient()
-				for range changes {
-					if _, err := writer.Put(t.Context(), "key", nil); err != nil {
-						t.Fatal(err)
-					}
-				}
+				c.putTimes(c.newClient(), changes)
 				if err := <-ended; reasonOf(err) != "FORGOTTEN" || len(seen) > 0 {
 					t.Errorf("the watch saw %d changes of the new cluster, and ended with %v", len(seen), err)
 				}
-				page, err := watcher.Range(t.Context(), client.Range{})
-				if err != nil || page.Revision != uint64(changes) || page.Cluster != 8 {
-					t.Fatalf("read again: %+v, %v", page, err)
-				}
-				go func() { _, _ = writer.Put(t.Context(), "next", nil) }() // the watch sees whether it was done
-				for event, err := range watcher.Watch(t.Context(), "", page.Revision) {
-					if err != nil || event.Key != "next" {
-						t.Errorf("the next change is %+v, %v", event, err)
+			})
+		})
+	}
+}
+
+func (c *cluster) putTimes(by *client.Client, count int) {
+	c.Helper()
+	for range count {
+		if _, err := by.Put(c.Context(), "key", nil); err != nil {
+			c.Fatal(err)
+		}
+	}
+}
+
+// mirror returns the error that ends a mirror, and its copies' numbers of items.
+func (c *cluster) mirror(by *client.Client) (sizes chan int, ended chan error) {
+	sizes, ended = make(chan int, 100), make(chan error, 1)
+	go func() {
+		for now, err := range by.Mirror(c.Context(), "") {
+			if err != nil {
+				ended <- err
+				return
+			}
+			sizes <- len(now.Items)
+		}
+	}()
+	return sizes, ended
+}
+
+func TestAMirrorFollowsARestore(t *testing.T) {
+	t.Parallel()
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		c.putTimes(c.Client, 1)
+		sizes, ended := c.mirror(c.newClient())
+		<-sizes
+		c.restoreAt(time.Now())
+		select {
+		case got := <-sizes:
+			if got != 0 {
+				t.Errorf("got %d items, want the 0 of the backup", got)
+			}
+		case err := <-ended:
+			t.Errorf("got %v, want a copy", err)
+		}
+	})
+}
+
+func TestAClientNeverUsesAnUnrelatedCluster(t *testing.T) {
+	t.Parallel()
+	for name, replace := range map[string]func(*cluster){
+		"bootstrapped empty": func(c *cluster) { c.Replace(8) },
+		"restored long ago":  func(c *cluster) { c.restoreAt(time.Now().AddDate(0, 0, -2)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, nil, func(t *testing.T, c *cluster) {
+				old := c.newClient()
+				c.putTimes(old, 3)
+				sizes, ended := c.mirror(c.newClient())
+				<-sizes
+				replace(c)
+				for _, wait := range []time.Duration{0, 0, slow.Pick(time.Second, time.Hour)} {
+					time.Sleep(wait)
+					_, err := old.Put(t.Context(), "key", nil)
+					if reasonOf(err) != "WRONG_CLUSTER" || !strings.Contains(err.Error(), "create a new client") {
+						t.Errorf("a put: got %v, want WRONG_CLUSTER with the way out", err)
 					}
-					break
+					if _, _, err := old.Get(t.Context(), "key", client.Stale(0)); reasonOf(err) != "WRONG_CLUSTER" {
+						t.Errorf("a stale read: got %v, want WRONG_CLUSTER", err)
+					}
+					if _, err := old.Lock(t.Context(), "lock", nil, 10*time.Second); reasonOf(err) != "WRONG_CLUSTER" {
+						t.Errorf("a lock: got %v, want WRONG_CLUSTER", err)
+					}
+				}
+				select {
+				case size := <-sizes:
+					t.Errorf("a mirror: got a copy with %d items, want WRONG_CLUSTER", size)
+				case err := <-ended:
+					if reasonOf(err) != "WRONG_CLUSTER" {
+						t.Errorf("a mirror: got %v, want WRONG_CLUSTER", err)
+					}
+				}
+				if page, err := c.newClient().Range(t.Context(), client.Range{}); err != nil || len(page.Items) > 0 {
+					t.Errorf("a new client: got %v and %v, want no items", page.Items, err)
 				}
 			})
 		})
@@ -254,7 +343,7 @@ func TestAClientWithAConfiguredClusterIsRefusedByOthers(t *testing.T) {
 				t.Errorf("a watch resumed from another cluster: %v", err)
 			}
 		}
-		c.Replace(8)
+		c.restoreAt(time.Now())
 		if _, err := own.Put(t.Context(), "key", nil); reasonOf(err) != "WRONG_CLUSTER" {
 			t.Errorf("a put after the cluster was replaced: %v", err)
 		}
@@ -328,8 +417,7 @@ func TestAClientChangesToTheNewClusterWithOneServerDown(t *testing.T) {
 		if _, err := old.Put(t.Context(), "key", nil); err != nil {
 			t.Fatal(err)
 		}
-		c.Replace(8)
-		c.Leader()
+		c.restoreAt(time.Now())
 		c.Kill(c.Follower())
 		if _, err := old.Put(t.Context(), "key", nil); err != nil {
 			t.Error(err)

@@ -170,3 +170,6 @@ const NotSampled = "00-00000000000000000000000000000001-0000000000000001-00"
 func ConditionalWriteBytes(key string, value []byte) int {
 	return 2*(TransactionPartBytes+len(key)) + len(value)
 }
+
+// LeastRestoredIndex is the lowest first index of a restored cluster. A cluster that was never restored does not reach it.
+const LeastRestoredIndex = 1 << 44
