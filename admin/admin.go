@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/loghints"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
@@ -41,8 +43,8 @@ type Config struct {
 	// Hosts lists additional host names, without a port, that requests may have in their Host header, for example
 	// because a reverse proxy passes the names on. The entry "*" allows all names.
 	//
-	// Hosts matters only if the port is on the loopback interface. There the Admin rejects any other name that a public
-	// web site could have, to keep web pages from reaching the port by DNS rebinding.
+	// Without TLS, the Admin rejects any other name that a public web site could have, to keep web pages from reaching
+	// the port by DNS rebinding. It always accepts the names in Address and in the server's advertised addresses.
 	Hosts []string
 
 	// Directory is the server's data directory. If it is empty, the metrics on free disk space and the flight
@@ -136,7 +138,7 @@ func New(config *Config) (*Admin, error) {
 			return nil, fmt.Errorf("admin: can't listen: %w", err)
 		}
 	}
-	a.http.Handler, a.http.ReadHeaderTimeout = a.checkHost(a.routes(registry)), headerTimeout
+	a.http.Handler, a.http.ReadHeaderTimeout = a.keepOutWebSites(a.routes(registry)), headerTimeout
 	a.http.ErrorLog = slog.NewLogLogger(a.config.Logger.Handler(), slog.LevelDebug)
 	var ctx context.Context
 	ctx, a.cancel = context.WithCancel(context.Background())
@@ -236,10 +238,12 @@ func listPathsIfUnknown(mux *http.ServeMux) http.Handler {
 	})
 }
 
-// checkHost refuses requests whose Host header names another site.
-func (a *Admin) checkHost(next http.Handler) http.Handler {
+// keepOutWebSites refuses requests whose Host header names another site, and keeps browsers from loading responses as scripts.
+func (a *Admin) keepOutWebSites(next http.Handler) http.Handler {
+	allowed := slices.Concat(a.config.Hosts, []string{a.config.Address}, hosting.ServerOf(a.config.Server).OwnAddresses())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := hostcheck.Check(a.listener.Addr(), a.config.Hosts, r); err != nil && r.TLS == nil {
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if err := hostcheck.Check(allowed, r); err != nil && r.TLS == nil {
 			respond(w, http.StatusForbidden, err.Error()+"\n")
 			return
 		}

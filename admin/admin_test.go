@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -17,6 +18,8 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/servicetest"
 	"github.com/driftless-raft/driftless/trace"
 )
 
@@ -180,7 +183,7 @@ func TestProfilesAreServedHereOnly(t *testing.T) {
 	}
 }
 
-func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
+func TestAForeignHostNameIsRefused(t *testing.T) {
 	c := startCluster(t, nil, 0)
 	t.Parallel()
 	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost:7500": http.StatusOK, "proxy.example:443": http.StatusOK} {
@@ -197,6 +200,31 @@ func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
 	}
 	if a, err := admin.New(&admin.Config{Server: c.Services[1].Server(), Hosts: []string{"https://proxy.example"}}); err == nil {
 		t.Errorf("a URL is accepted as a host: %v", a.Close(t.Context()))
+	}
+}
+
+func TestAPortOnAllInterfacesAcceptsOnlyTheNamesOfItsServer(t *testing.T) {
+	t.Parallel()
+	c := servicetest.Open(t, map[raft.ID]string{1: t.TempDir()}, nil, func(_ raft.ID, config *service.Config) {
+		config.Server.ClientAddress = "one.example:7400"
+	})
+	a, err := admin.New(&admin.Config{Server: c.Services[1].Server(), Address: ":0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close(t.Context())
+	_, port, _ := net.SplitHostPort(a.Address())
+	for host, want := range map[string]int{"site.example": http.StatusForbidden, "one.example:7500": http.StatusOK} {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.1:"+port+"/metrics", nil)
+		request.Host = host
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if sniffing := response.Header.Get("X-Content-Type-Options"); response.StatusCode != want || sniffing != "nosniff" {
+			t.Errorf("%s: got %d and %q, want %d and nosniff", host, response.StatusCode, sniffing, want)
+		}
 	}
 }
 

@@ -15,18 +15,19 @@ import (
 // electSoon is for a single server in real time, which can't lose its leadership however busy the machine is.
 func electSoon(_ raft.ID, config *service.Config) { config.Server.ElectionTimeout = 0 }
 
-func TestAPlaintextLoopbackPortServesNoForeignHost(t *testing.T) {
+func TestAPlaintextPortServesNoForeignHost(t *testing.T) {
 	t.Parallel()
 	c := servicetest.Open(t, map[raft.ID]string{1: t.TempDir()}, nil, func(id raft.ID, config *service.Config) {
 		electSoon(id, config)
-		config.Hosts = []string{"proxy.example"}
+		config.Address, config.Server.ClientAddress, config.Hosts = ":0", "store.example:7400", []string{"proxy.example"}
 	})
 	alone := &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}
 	if _, err := c.Services[1].Cluster().Bootstrap(t.Context(), alone); err != nil {
 		t.Fatal(err)
 	}
-	at := c.Services[c.Leader()].Address()
-	for host, status := range map[string]int{at: 200, "localhost": 200, "proxy.example": 200, "site.example": 403} {
+	_, port, _ := net.SplitHostPort(c.Services[c.Leader()].Address())
+	at := "127.0.0.1:" + port
+	for host, status := range map[string]int{at: 200, "localhost": 200, "store.example": 200, "proxy.example": 200, "site.example": 403} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+at+"/v1/keys/key", nil)
 		if err != nil {
 			t.Fatal(err)

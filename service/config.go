@@ -128,9 +128,9 @@ type Config struct {
 	// Hosts lists additional host names, without a port, that HTTP requests may have in their Host header, for example
 	// because a reverse proxy passes the names on. The entry "*" allows all names.
 	//
-	// Hosts matters only if the service listens on the loopback interface without TLS. There it rejects unknown names
-	// with the reason WRONG_HOST, to keep web pages from reaching it by DNS rebinding. It always accepts its own names,
-	// IP addresses, and names that no public web site can have, such as localhost.
+	// Hosts matters only without TLS. The service then rejects unknown names with the reason WRONG_HOST, to keep web
+	// pages from reaching it by DNS rebinding. It always accepts its own names, IP addresses, and names that no public web
+	// site can have, such as localhost.
 	Hosts []string
 	// Warnings, if set, returns the application's own warnings for operators, each as a sentence. They appear among the
 	// problems in the server's status, and in its log. Warnings is called each time the status is collected, so it

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -18,14 +17,14 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/samples"
 )
 
-func TestAForeignHostIsRefusedOnALoopbackPortWithoutTLS(t *testing.T) {
+func TestAForeignHostIsRefusedOnAPortWithoutTLS(t *testing.T) {
 	served := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "served") })
 	for _, c := range []struct {
 		config Config
 		status int
 	}{{Config{}, 403}, {Config{Hosts: []string{"example.com"}}, 200}, {Config{TLS: &tls.Config{}}, 200}} {
 		w := httptest.NewRecorder()
-		c.config.withHostCheck(served, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil))
+		c.config.withHostCheck(served).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil))
 		if w.Code != c.status || strings.Contains(w.Body.String(), "served") != (c.status == 200) {
 			t.Errorf("%v, with TLS %v: got %d %s", c.config.Hosts, c.config.TLS != nil, w.Code, w.Body)
 		}

@@ -1,5 +1,5 @@
-// Package hostcheck protects plaintext HTTP ports on the loopback interface from DNS rebinding: a web site can point its own
-// name to 127.0.0.1, and the browser then lets its pages use the port. Such requests name the site in their Host header.
+// Package hostcheck protects plaintext HTTP ports from DNS rebinding: a web site can point its own name to any address that
+// a browser reaches, and the browser then lets its pages use the port. Such requests name the site in their Host header.
 package hostcheck
 
 import (
@@ -24,23 +24,18 @@ func Validate(allowed []string) error {
 }
 
 // healthChecks are the paths that tell only whether a server is well, and that load balancers ask under any name.
-var healthChecks = []string{"/health", "/livez", "/readyz"}
+var healthChecks = []string{"/health", "/livez", "/readyz", "/startupz"}
 
 // Check returns an error if a request that came to a listener without TLS must be refused because of its Host header.
-// That is so only if a web site's page could have sent it to the loopback interface. An allowed name may have a port,
-// which is ignored.
-func Check(listener net.Addr, allowed []string, r *http.Request) error {
-	// An address that can't be parsed does not count as loopback either.
-	if at, _ := netip.ParseAddrPort(listener.String()); !at.Addr().IsLoopback() {
-		return nil
-	}
+// That is so only if a web site's page could have sent it. An allowed name may have a port, which is ignored.
+func Check(allowed []string, r *http.Request) error {
 	name := nameOf(r.Host)
 	fromProxy := r.Header.Get("Via") != "" // Browsers forbid pages to set it, unlike X-Forwarded-For.
 	if isPrivate(name) || fromProxy || slices.Contains(healthChecks, r.URL.Path) ||
 		slices.ContainsFunc(allowed, func(a string) bool { return a == "*" || nameOf(a) == name }) {
 		return nil
 	}
-	return fmt.Errorf("requests for the host %q are refused on a plaintext loopback port: if a reverse proxy sends them, add that name to the setting hosts", name)
+	return fmt.Errorf("requests for the host %q are refused on a plaintext port: if your clients or a reverse proxy use it, add that name to the setting hosts", name)
 }
 
 // isPrivate reports whether a name can't be that of a stranger's web site: it is an IP address, this machine's own, or

@@ -1,13 +1,12 @@
 package hostcheck
 
 import (
-	"net"
 	"net/http"
 	"net/url"
 	"testing"
 )
 
-func TestOnlyLocalAndAllowedNamesReachALoopbackPort(t *testing.T) {
+func TestOnlyLocalAndAllowedNamesReachAPlaintextPort(t *testing.T) {
 	for host, allowed := range map[string]bool{
 		"": true, "localhost": true, "LOCALHOST.:7400": true, "a.localhost:1": true, "127.0.0.1:7400": true, "[::1]:7400": true, "[::1]": true,
 		"10.0.0.1": true, "store.example:443": true, "Store.Example": true,
@@ -15,16 +14,11 @@ func TestOnlyLocalAndAllowedNamesReachALoopbackPort(t *testing.T) {
 		"upstream": true, "host.docker.internal:7400": true, "a.svc.cluster.local": true,
 		"a.notlocalhost": false, "internal.example": false,
 	} {
-		for _, ip := range []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback} {
-			if err := Check(&net.TCPAddr{IP: ip}, []string{"store.example"}, requestFor(host, "/v1/keys/a")); (err == nil) != allowed {
-				t.Errorf("%q at %v: %v", host, ip, err)
-			}
-			if err := Check(&net.TCPAddr{IP: ip}, []string{"*"}, requestFor(host, "/v1/keys/a")); err != nil {
-				t.Errorf("with all names allowed: %v", err)
-			}
+		if err := Check([]string{"store.example"}, requestFor(host, "/v1/keys/a")); (err == nil) != allowed {
+			t.Errorf("%q: got %v, want it to be allowed: %v", host, err, allowed)
 		}
-		if err := Check(&net.TCPAddr{IP: net.IPv4zero}, nil, requestFor(host, "/v1/keys/a")); err != nil {
-			t.Errorf("on all interfaces: %v", err)
+		if err := Check([]string{"*"}, requestFor(host, "/v1/keys/a")); err != nil {
+			t.Errorf("with all names allowed: %v", err)
 		}
 	}
 }
@@ -46,7 +40,7 @@ func TestHealthChecksAndProxiesMayUseAnyName(t *testing.T) {
 	} {
 		r := requestFor("other.example", c.path)
 		r.Header.Set(c.header, "1.1 proxy")
-		if err := Check(&net.TCPAddr{IP: net.IPv6loopback}, nil, r); (err == nil) != c.admitted {
+		if err := Check(nil, r); (err == nil) != c.admitted {
 			t.Errorf("got %v, want %+v", err, c)
 		}
 	}

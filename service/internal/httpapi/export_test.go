@@ -12,10 +12,7 @@ import (
 
 const LockWaitersMax = lockWaitersMax
 
-var (
-	FreshnessOf = freshnessOf
-	WatchStart  = watchStart
-)
+var FreshnessOf = freshnessOf
 
 func (g *Gateway) LockWaiters() *atomic.Int32 { return &g.lockWaiters }
 

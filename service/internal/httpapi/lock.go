@@ -33,12 +33,8 @@ func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest,
 		TTL   string `json:"ttl"`
 		Wait  string `json:"wait"`
 	}{Wait: store.EndlessWait.String()}
-	session, err := decodeBody(w, r, &body)
-	if err != nil {
+	if _, err := decodeBody(w, r, &body); err != nil {
 		return nil, 0, err
-	}
-	if session != nil {
-		return nil, 0, apierror.New(protocol.BadRequest, "/v1/lock does not support sessions: omit the session, or use /v1/transact")
 	}
 	ttlMs, err := kvjson.ParseTTL(body.TTL)
 	if err != nil || ttlMs < 0 {

@@ -49,7 +49,7 @@ func TestAWaitWithoutALimitOrWithAHugeOneLastsUntilTheLockIsFree(t *testing.T) {
 func TestALockOverHTTPIgnoresNeitherASessionNorAnUnknownField(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
 		for _, r := range []struct{ path, body, want string }{
-			{"/v1/lock?session=1&sequence=1", `{"key":"a","ttl":"1m"}`, "does not support sessions"},
+			{"/v1/lock?session=1&sequence=1", `{"key":"a","ttl":"1m"}`, "can take a lock in a session"},
 			{"/v1/lock", `{"key":"b","ttl":"1m","patience":"1s"}`, "nothing was changed"},
 		} {
 			code, got := fixtures.ServeHTTP(c.T, c.Services[1], http.MethodPost, r.path, r.body)

@@ -15,8 +15,8 @@ func TestACustomMachineTakesCommandsAndQueriesOverHTTP(t *testing.T) {
 		}
 		inSession := fmt.Sprint("POST /v1/apply?sequence=1&session=", opened.GetId())
 		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{
-			{"POST /v1/apply?revision=1", "", 400, "nothing was applied"},
-			{"POST /v1/apply?revision=", "", 400, "nothing was applied"},
+			{"POST /v1/apply?revision=1", "", 400, "a condition belongs in the command"},
+			{"POST /v1/apply\nIf-Match: 1", "", 400, "nothing was applied"},
 			{"POST /v1/apply\nContent-Range: bytes 1-1/2", "", 400, "send the whole value"},
 			{"POST /v1/apply?session=1", "", 400, "both must be numbers"},
 			{"POST /v1/apply?sequence=1&session=1", "", 409, "SESSION_ENDED"},

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,67 +20,43 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// parameters lists the query parameters that the gateway knows, so that [checkParameters] never takes one of them for a
-// mistaken safeguard. It omits "follow" and "progress", which only streams have.
-var parameters = []string{
-	"after", "cluster", "exact", "keys", "lease", "limit", "prefix", "raw", "revision", "sequence", "session", "stale",
-}
+// switches are the parameters that need no value.
+var switches = []string{"exact", "follow", "keys", "lease", "progress", "raw"}
 
-// safeguardParameter matches the names that a client might use for a safeguard, which is a condition, a session or an
-// expiry. They are the names that other stores use, and likely misspellings. Hyphens and underscores are removed from a
-// name before it is matched.
-var safeguardParameter = regexp.MustCompile(`(?i)^(` +
-	`(mod|modify|create|last)?(rev|revision|index)|re[ivso]{4,}ns?|(resource)?version|` +
-	`(if|prev|expected)(rev|revision|index|version|value|exists?|notexists?|absent|match|nonematch)?|` +
-	`cas|etag|nx|xx|create|overwrite|dryrun|acquire|(cluster|session)(id)?|seq|sequence.*|` +
-	`ex|px|ttl.*|expir.*|lease(id)?)$`)
+// parseSwitch accepts values too, because libraries turn a boolean argument into exact=true, exact=False or exact=0.
+func parseSwitch(value string) (bool, error) { return strconv.ParseBool(cmp.Or(value, "true")) }
 
-// resemblesSafeguard reports whether a parameter that the gateway does not know is probably meant to restrict a write.
-// Other unknown parameters, such as a request ID, do no harm when they are ignored.
-func resemblesSafeguard(name string) bool {
-	// A query string that was joined or escaped wrongly has names such as "?revision" and "revision=7".
-	word, _, _ := strings.Cut(strings.Trim(name, "?[] "), "=")
-	return safeguardParameter.MatchString(strings.NewReplacer("-", "", "_", "").Replace(word))
-}
-
-// isOn reports whether a switch such as ?exact is on, given its values in the query. A switch needs no value, and is off
-// if its value means false, because libraries turn a boolean argument into exact=false, exact=False or exact=0.
+// isOn reports whether a switch such as ?exact is on, given its values in a query that [route.check] has accepted.
 func isOn(values []string) bool {
 	if len(values) == 0 {
 		return false
 	}
-	isTrue, err := strconv.ParseBool(values[0])
-	return isTrue || err != nil
+	isTrue, _ := parseSwitch(values[0])
+	return isTrue
 }
 
-// checkParameters refuses a query string of which an important part would be ignored, so that a write is never made
-// without its condition. That is the case if the string can't be parsed, because [url.URL.Query] drops the invalid
-// parts, if a parameter has conflicting values, or if a request other than a GET has an unknown safeguard.
-func checkParameters(r *http.Request) error {
-	query, err := url.ParseQuery(r.URL.RawQuery)
+// check refuses a request of which a parameter would be ignored or misread. Otherwise a write could lose its condition,
+// and a read could return other data than was asked for.
+func (route *route) check(r *http.Request) error {
+	query, err := url.ParseQuery(r.URL.RawQuery) // Unlike URL.Query, it does not drop the invalid parts.
 	if err != nil {
 		return apierror.New(protocol.BadRequest, fmt.Sprintf("the query %q can't be parsed: %v", r.URL.RawQuery, err))
 	}
-	// The parameter "revision" is not listed, because conditionOf checks it.
-	for _, name := range []string{"after", "cluster", "prefix", "sequence", "session", "stale"} {
-		if len(slices.Compact(query[name])) > 1 {
-			return apierror.New(protocol.BadRequest,
-				fmt.Sprintf("%s has several values, and only the first would count: give one", name))
-		}
+	if r.Method == http.MethodGet && r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
+		return apierror.New(protocol.BadRequest, "a GET takes its parameters from the URL, and not from the body: give curl -G, not -X GET")
 	}
-	if r.Method == http.MethodGet {
-		return nil
-	}
-	// A user of etcd may expect these parameters to attach a lease to the key, or to delete a whole prefix.
-	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) {
-		return apierror.New(protocol.BadRequest,
-			"nothing was changed: prefix and lease are not supported: a write concerns one key, and only /v1/transact lets keys expire")
-	}
-	for name := range query {
-		if !slices.Contains(parameters, name) && resemblesSafeguard(name) {
-			return apierror.New(protocol.BadRequest,
-				fmt.Sprintf("unknown parameter %q, and nothing was changed: a condition is ?revision=NUMBER, "+
-					"and /v1/transact lets keys expire", name))
+	known := strings.Fields(route.parameters + " cluster")
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		values := slices.Compact(query[name])
+		_, notBoolean := parseSwitch(values[0])
+		switch {
+		case !slices.Contains(known, name):
+			return apierror.New(protocol.BadRequest, fmt.Sprintf("unknown parameter %q, and nothing was done: %s %s takes only %s%s",
+				name, route.method, route.path, strings.Join(known, ", "), route.hint))
+		case len(values) > 1:
+			return apierror.New(protocol.BadRequest, name+" has several values: give one")
+		case slices.Contains(switches, name) && notBoolean != nil:
+			return apierror.New(protocol.BadRequest, fmt.Sprintf("%s is %q, but must be true, false, 1 or 0, or have no value", name, values[0]))
 		}
 	}
 	return nil
@@ -171,26 +146,19 @@ func conditionOf(r *http.Request) (expected uint64, conditional bool, err error)
 	return expected, true, nil
 }
 
-// startParameter matches the names that may be meant to give the start of a watch, such as startRevision or waitIndex.
-var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVersion|(after|from|last|since|start|wait)?[-_]?(index|rev|revision))$`)
+// keysOf returns the prefix of a list or watch, and whether ?exact makes it a single key.
+func keysOf(query url.Values) (prefix string, isExact bool, err error) {
+	prefix, isExact = query.Get("prefix"), isOn(query["exact"])
+	if isExact && prefix == "" {
+		err = apierror.New(protocol.BadKey, "the key is empty: use ?prefix=KEY&exact")
+	}
+	return prefix, isExact, err
+}
 
-// watchStart returns the revision in ?after=7, or nil for a watch that starts now. If there is no such revision, it
-// refuses a parameter with a name that other stores use for it, and a form in the body, which may hold a revision. Such
-// a watch would otherwise silently miss the changes since the intended revision.
-func watchStart(r *http.Request) (*uint64, error) {
-	query := r.URL.Query()
+// watchStart returns the revision in ?after=7, or nil for a watch that starts now.
+func watchStart(query url.Values) (*uint64, error) {
 	// An empty value counts as none, because a loop with after=$last sends it in its first pass.
 	if query.Get("after") == "" {
-		if r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
-			return nil, apierror.New(protocol.BadRequest,
-				"a watch takes its parameters from the URL, as in ?after=REVISION, and not from the body: give curl -G, not -X GET")
-		}
-		for _, name := range slices.Sorted(maps.Keys(query)) {
-			if name != "after" && startParameter.MatchString(name) {
-				return nil, apierror.New(protocol.BadRequest,
-					fmt.Sprintf("a watch has no parameter %q: it starts by ?after=REVISION", name))
-			}
-		}
 		return nil, nil
 	}
 	revision, err := strconv.ParseUint(query.Get("after"), 10, 64)

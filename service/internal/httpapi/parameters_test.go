@@ -23,14 +23,16 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"GET /v1/keys/a?stale&stale=1s":              "stale has several values",
 			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
 			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
+			"PUT /v1/keys/a?match=1":                     "takes only revision, session, sequence, cluster",
+			"GET /v1/keys/a?revision=1":                  "only the latest revision",
+			"GET /v1/list?key=a":                         "unknown parameter",
+			"GET /v1/list?keys":                          "unknown parameter",
+			"GET /v1/keys?prefix=a&exact":                "unknown parameter",
+			"POST /v1/sessions?ttl=5":                    "unknown parameter",
+			"GET /v1/list?exact=a":                       "must be true, false",
+			"GET /v1/list?prefix=a&exact=no":             "must be true, false",
+			"GET /v1/keys/a?raw=null":                    "must be true, false",
 			"PUT /v1/keys/a?rev=1":                       "unknown parameter",
-			"PUT /v1/keys/a?version=0":                   "unknown parameter",
-			"PUT /v1/keys/a?overwrite=false":             "unknown parameter",
-			"PUT /v1/keys/a?reivsion=0":                  "unknown parameter",
-			"PUT /v1/keys/a?session_id=4":                "unknown parameter",
-			"PUT /v1/keys/a?ex=9":                        "unknown parameter",
-			"PUT /v1/keys/a?ttl_sec=5":                   "unknown parameter",
-			"PUT /v1/keys/a?prev_index=1":                "unknown parameter",
 			"PUT /v1/keys/a??revision=1":                 "unknown parameter",
 			"PUT /v1/keys/a?revision%3D1":                "unknown parameter",
 			"PUT /v1/keys/a?revision=0&lease=30":         "lets keys expire",
@@ -41,10 +43,9 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"PUT /v1/keys/a?revision=":                   "is not a revision",
 			"PUT /v1/keys/a\nIf-Match: \"\"":             "is not a revision",
 			"PUT /v1/keys/a\nIf-None-Match: ":            "can only be *",
-			"PUT /v1/keys/a?revision=3&revision=0":       "both demanded",
+			"PUT /v1/keys/a?revision=3&revision=0":       "several values",
 			"PUT /v1/keys/a?revision=3\nIf-Match: 2":     "both demanded",
-			"DELETE /v1/keys/a?revision=":                "is not a revision",
-			"DELETE /v1/keys/a?revision=3":               "nothing was deleted",
+			"DELETE /v1/keys/a?revision=3":               "needs /v1/transact",
 			"DELETE /v1/keys/a\nIf-None-Match: *":        "nothing was deleted",
 			"GET /v1/keys/a?stale=never":                 "must be a time",
 			"GET /v1/keys/a?stale=999us":                 "must be a time",
@@ -62,7 +63,11 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 		}
 		fixtures.ExpectExchanges(c, 1, append(exchanges, []fixtures.Exchange{
 			{"PUT /v1/keys/a", strings.Repeat("x", protocol.ValueBytesMax+1), 413, "VALUE_TOO_LONG|the body is longer than 1048576 bytes"},
-			{"GET /v1/keys?unknown", "", 200, `{"items":[],"revision":0,"more":false}`},
+			{"GET /v1/list?exact", "", 400, "BAD_KEY|?prefix=KEY"},
+			{"GET /v1/list\nContent-Type: application/x-www-form-urlencoded", "prefix=a", 400, "BAD_REQUEST|give curl -G"},
+			{"GET /v1/watch\nContent-Type: application/x-www-form-urlencoded", "after=1", 400, "BAD_REQUEST|give curl -G"},
+			{"GET /health?serializable=true", "", 200, "SERVING"},
+			{"GET /v1/keys", "", 200, `{"items":[],"revision":0,"more":false}`},
 			{"GET /v1/keys?prefix=a&prefix=a", "", 200, `"items"`},
 			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
 			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
@@ -70,12 +75,16 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 	})
 }
 
-func TestAHarmlessParameterStopsNoChange(t *testing.T) {
+func TestNoResponseCanBeLoadedAsAScript(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
-		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{
-			{"PUT /v1/keys/a?request_id=abc&reviewer=ada", "x", 200, `"revision":1`},
-			{"DELETE /v1/keys/a?_=1700000", "", 200, `"revision":2`},
-		})
+		fixtures.PutKeys(c.T, c.Services[1], "a")
+		for _, target := range []string{"/v1/keys/a?raw", "/v1/keys/a", "/v1/list", "/v1/keys/missing", "/unknown"} {
+			response := httptest.NewRecorder()
+			c.Services[1].Handler().ServeHTTP(response, httptest.NewRequestWithContext(c.Ctx, http.MethodGet, target, nil))
+			if got := response.Header().Get("X-Content-Type-Options"); got != "nosniff" {
+				c.Errorf("%s: got %q, want nosniff", target, got)
+			}
+		}
 	})
 }
 
@@ -101,14 +110,6 @@ func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
 			t.Errorf("without a body: %d %s", response.Code, response.Body)
 		}
 	})
-}
-
-func TestAWatchWhoseStartIsInAFormIsRefused(t *testing.T) {
-	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/watch", strings.NewReader("after=1"))
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if _, err := httpapi.WatchStart(request); err == nil {
-		t.Error("it starts now")
-	}
 }
 
 func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
@@ -151,7 +152,7 @@ func TestASwitchOfAReadIsOffOnlyIfItsValueMeansFalse(t *testing.T) {
 		for target, name := range map[string]string{"/v1/list?prefix=a&": "exact", "/v1/keys?": "keys", "/v1/keys/a?": "raw"} {
 			off := bodyOf(target)
 			on := bodyOf(target + name)
-			for value, want := range map[string]string{"false": off, "False": off, "0": off, "": on, "1": on, "true": on, "yes": on} {
+			for value, want := range map[string]string{"false": off, "False": off, "0": off, "": on, "1": on, "true": on} {
 				if got := bodyOf(target + name + "=" + value); got != want || on == off {
 					c.Errorf("%s%s=%s: got %q, want %q", target, name, value, got, want)
 				}

@@ -80,7 +80,7 @@ func respondItems(w http.ResponseWriter, add func(*itemWriter)) {
 // wait are counted without their duration, which says nothing about the server's speed.
 func (g *Gateway) countFailure(r *http.Request, err error, begun time.Time) {
 	switch r.URL.Path {
-	case "/health":
+	case healthPath:
 	case "/v1/watch", "/v1/list", "/v1/lock":
 		g.failures.Count(failures.Answer{Err: err, IsGivenUp: failures.HasGivenUp(r.Context())})
 	default:

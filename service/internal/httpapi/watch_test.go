@@ -126,7 +126,7 @@ func TestAListWhoseFollowIsFalseEnds(t *testing.T) {
 
 func TestAnExactWatchOverHTTPNeedsAKey(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
-		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/watch?exact=job/1", "", 400, "BAD_KEY"}})
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/watch?exact", "", 400, "BAD_KEY"}})
 	})
 }
 

@@ -210,7 +210,8 @@ func (t *tenant) watchOverGRPC(ctx context.Context) {
 
 func (t *tenant) watchOverHTTP(ctx context.Context) {
 	prefix, path := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...)), seeded.OneOf("/v1/watch", "/v1/list")
-	check, query := t.begin(path, model.Permission{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
+	check, query := t.begin(path, model.Permission{Key: prefix}), url.Values{"prefix": {prefix}}
+	query.Set(map[string]string{"/v1/watch": "progress", "/v1/list": "follow"}[path], "")
 	sent := httpTransport{t.host}.newRequest(t.anyDestination(), http.MethodGet, path, query, nil)
 	response, err := t.http.Do(sent.WithContext(ctx))
 	if err != nil {
