@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -39,11 +40,15 @@ func Lifetime(c *x509.Certificate) time.Duration {
 }
 
 // NewAuthority creates a self-signed CA with the given common name. The CA is valid for ten years.
-func NewAuthority(name string) (*Authority, error) {
+func NewAuthority(name string) (*Authority, error) { return NewAuthorityFor(lifetime, name) }
+
+// NewAuthorityFor is like [NewAuthority], but takes the CA's lifetime.
+func NewAuthorityFor(valid time.Duration, name string) (*Authority, error) {
 	template, err := newTemplate(name)
 	if err != nil {
 		return nil, err
 	}
+	template.NotAfter = time.Now().Add(valid)
 	template.IsCA, template.BasicConstraintsValid = true, true
 	template.KeyUsage = x509.KeyUsageCertSign
 	a := &Authority{certificate: template}
@@ -65,9 +70,14 @@ func LoadAuthority(certificateFile, keyFile string) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the CA in %s and %s can't be read: %w", certificateFile, keyFile, err)
 	}
+	return AuthorityOf(&pair, certificateFile)
+}
+
+// AuthorityOf returns the authority that has this certificate and key. An error names the origin of the pair.
+func AuthorityOf(pair *tls.Certificate, origin string) (*Authority, error) {
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !signs || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is not a CA certificate", certificateFile)
+		return nil, fmt.Errorf("%s is not a CA certificate", origin)
 	}
 	return &Authority{certificate: pair.Leaf, key: key}, nil
 }
@@ -81,7 +91,6 @@ func newTemplate(name string) (*x509.Certificate, error) {
 		SerialNumber: serial,
 		Subject:      pkix.Name{Organization: []string{"Driftless"}, CommonName: name},
 		NotBefore:    time.Now().Add(-backdating),
-		NotAfter:     time.Now().Add(lifetime),
 	}, nil
 }
 

@@ -23,6 +23,7 @@ type Command struct {
 	Snapshot  snapshotCommand           `cmd:"" help:"Take a snapshot and compact the log on each reachable server. For a backup, use 'driftless cluster backup'."`
 	Finalize  finalizeCommand           `cmd:"" name:"finalize-upgrade" help:"Finalize an upgrade by raising the feature level. Binaries that don't support the new level can't rejoin."`
 	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated Kubernetes pods without losing quorum. The Helm chart runs this command."`
+	Secrets   kubernetes.SecretsCommand `cmd:"" name:"issue-secrets" help:"Issue certificates into the Kubernetes Secrets that don't exist yet. The Helm chart runs this command."`
 	Backup    backupCommand             `cmd:"" help:"Write a consistent backup to a file."`
 	Inspect   inspectCommand            `cmd:"" help:"Verify a backup offline and summarize its contents."`
 	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup."`

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -25,7 +26,7 @@ const (
 
 var errNoSuchObject = errors.New("no such object")
 
-// A kubernetesAPI is the API server as a pod reaches it, limited to the pod's namespace. Six kinds of request don't
+// A kubernetesAPI is the API server as a pod reaches it, limited to the pod's namespace. A few kinds of request don't
 // justify client-go, which is larger than the rest of the program.
 type kubernetesAPI struct {
 	client    *http.Client
@@ -64,6 +65,10 @@ func (k *kubernetesAPI) podPath(name string) string {
 	return "/api/v1/namespaces/" + k.namespace + "/pods/" + name
 }
 
+func (k *kubernetesAPI) secretPath(name string) string {
+	return "/api/v1/namespaces/" + k.namespace + "/secrets/" + name
+}
+
 // request sends a JSON body, if there is one, and decodes the answer unless into is nil.
 func (k *kubernetesAPI) request(ctx context.Context, method, path, body string, into any) error {
 	// Kubernetes rotates the token, so it is read for every request.
@@ -77,7 +82,10 @@ func (k *kubernetesAPI) request(ctx context.Context, method, path, body string, 
 	}
 	request.Header.Set("Authorization", "Bearer "+string(token))
 	request.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
+	switch {
+	case request.URL.Query().Has("fieldManager"): // This is a server-side apply, and JSON is YAML.
+		request.Header.Set("Content-Type", "application/apply-patch+yaml")
+	case method == http.MethodPatch:
 		request.Header.Set("Content-Type", "application/merge-patch+json")
 	}
 	response, err := k.client.Do(request)
@@ -120,6 +128,31 @@ func (k *kubernetesAPI) change(ctx context.Context, set *statefulSet, c *statefu
 	}
 	const patch = `{"metadata":{"resourceVersion":%q,"annotations":{%q:%s}},"spec":{"updateStrategy":{"rollingUpdate":%s}}}`
 	return k.request(ctx, http.MethodPatch, path, fmt.Sprintf(patch, version, partitionAnnotation, saved, rolling), nil)
+}
+
+// secret returns the files of a Secret, or nil if the Secret does not exist.
+func (k *kubernetesAPI) secret(ctx context.Context, name string) (secretFiles, error) {
+	object := struct{ Data secretFiles }{secretFiles{}}
+	err := k.request(ctx, http.MethodGet, k.secretPath(name), "", &object)
+	if errors.Is(err, errNoSuchObject) {
+		return nil, nil
+	}
+	return object.Data, err
+}
+
+// createSecret creates a Secret of the type TLS. It uses server-side apply, because a Role can limit that request to
+// certain names, unlike a POST. Each request is a new field manager, so it fails with a conflict instead of overwriting
+// a Secret that another job has created in the meantime.
+func (k *kubernetesAPI) createSecret(ctx context.Context, s secret, labels map[string]string) error {
+	body, err := json.Marshal(map[string]any{
+		"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls",
+		"metadata": map[string]any{"name": s.name, "labels": labels},
+		"data":     s.files,
+	})
+	if err != nil {
+		return err
+	}
+	return k.request(ctx, http.MethodPatch, k.secretPath(s.name)+"?fieldManager=driftless-"+rand.Text(), string(body), nil)
 }
 
 // A serverPod is the state of one server's pod.

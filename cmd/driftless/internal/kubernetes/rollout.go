@@ -1,5 +1,6 @@
-// Package kubernetes is `driftless cluster rollout`, which replaces the pods of the Helm chart, and the part of the
-// Kubernetes API that it needs. It stops a running server only while no other voter is missing.
+// Package kubernetes has the commands that only the Helm chart runs, and the part of the Kubernetes API that they need.
+// `driftless cluster rollout` replaces the chart's pods, and stops a running server only while no other voter is
+// missing. `driftless cluster issue-secrets` issues the chart's certificates.
 package kubernetes
 
 import (
