@@ -56,7 +56,7 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	i.mustRun("helm", "install", "driftless", previous.chart, "--wait", "--timeout=10m", "--set=image.tag="+previous.version, settings)
 	t.Logf("installed, and all pods ready, after %.1f s", time.Since(begun).Seconds())
 	i.mustRun("helm", "test", "driftless")
-	i.connect()
+	i.connect(i.ownCertificate())
 	defer i.Close()
 	i.work()
 	defer i.clients.End()
@@ -233,7 +233,7 @@ func (i *installation) members() {
 			said, _ := runCommand("", "kubectl", "logs", fmt.Sprintf("driftless-%d", id))
 			return strings.Contains(said, "replace")
 		})
-		i.runInPod(leader, "cluster", "replace", fmt.Sprintf("%d=%s", id, address(id)), "--timeout=1m")
+		i.runInPod(leader, "cluster", "replace", fmt.Sprintf("%d=%s", id, i.address(id)), "--timeout=1m")
 	})
 
 	i.survives("volumes enlarged", 1, func(uint32) {
@@ -262,7 +262,7 @@ func (i *installation) files() {
 	i.survives("certificates renewed", 1, func(uint32) {
 		i.secrets("default", "second")
 		for id := uint32(1); id <= 3; id++ {
-			i.until("the new certificate is shown", func() bool { return i.certificateName(address(id)) == "second" })
+			i.until("the new certificate is shown", func() bool { return i.certificateName(i.address(id)) == "second" })
 		}
 	})
 

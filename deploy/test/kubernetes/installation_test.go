@@ -74,13 +74,13 @@ type event struct {
 	silences []time.Duration // for each repetition, the longest time without an acknowledged write
 }
 
-// address returns a server's client address in the namespace default.
-func address(server uint32) string {
-	return fmt.Sprintf("driftless-%d.driftless-peers.default.svc.cluster.local:7400", server)
+// address returns a server's client address.
+func (i *installation) address(server uint32) string {
+	return fmt.Sprintf("driftless-%d.driftless-peers.%s.svc.cluster.local:7400", server, i.namespace)
 }
 
-// connect creates a client with its own certificate.
-func (i *installation) connect() {
+// ownCertificate returns the TLS settings of a client that has a certificate from the test's CA.
+func (i *installation) ownCertificate() *tls.Config {
 	i.Helper()
 	own, err := i.authority.Issue("client")
 	if err != nil {
@@ -92,10 +92,14 @@ func (i *installation) connect() {
 	}
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(i.authority.PEM())
-	i.Client, err = client.New(&client.Config{
-		Servers: []string{address(1), address(2), address(3)},
-		TLS:     &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: trusted, Certificates: []tls.Certificate{pair}},
-	})
+	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: trusted, Certificates: []tls.Certificate{pair}}
+}
+
+// connect creates the installation's client, which uses plaintext if settings is nil.
+func (i *installation) connect(settings *tls.Config) {
+	i.Helper()
+	var err error
+	i.Client, err = client.New(&client.Config{Servers: []string{i.address(1), i.address(2), i.address(3)}, TLS: settings})
 	if err != nil {
 		i.Fatal(err)
 	}
@@ -137,7 +141,7 @@ func (i *installation) secret(namespace, name, owner string, hosts ...string) {
 func (i *installation) status(server uint32) *api.StatusResponse {
 	ctx, cancel := context.WithTimeout(i.Context(), 5*time.Second)
 	defer cancel()
-	connection, err := i.At(address(server))
+	connection, err := i.At(i.address(server))
 	if err != nil {
 		return nil
 	}
@@ -182,7 +186,8 @@ func firstOr(all []*api.StatusResponse, otherwise *api.StatusResponse) *api.Stat
 func (i *installation) awaitHealthy(servers int) (leader uint32) {
 	i.Helper()
 	i.until("all pods are ready", func() bool {
-		said, _ := runCommand("", "kubectl", "get", "statefulset/driftless", "--output=jsonpath={.status.readyReplicas} {.metadata.generation} {.status.observedGeneration}")
+		said, _ := runCommand("", "kubectl", "get", "statefulset/driftless", "--namespace="+i.namespace,
+			"--output=jsonpath={.status.readyReplicas} {.metadata.generation} {.status.observedGeneration}")
 		words := strings.Fields(said)
 		return len(words) == 3 && words[0] == fmt.Sprint(servers) && words[1] == words[2]
 	})

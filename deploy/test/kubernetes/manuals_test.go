@@ -37,10 +37,10 @@ func (i *installation) then(claim string, step func()) {
 }
 
 // upgradeImage upgrades to the current chart with the given image tag. It uses the command from the manual, including
-// Helm's default timeout.
+// Helm's default timeout. It keeps the plaintext that the previous release has by default.
 func (i *installation) upgradeImage(tag string, more ...string) {
 	i.Helper()
-	i.helm(append([]string{"upgrade", "driftless", i.release.chart, "--reset-then-reuse-values", "--set=image.tag=" + tag}, more...)...)
+	i.helm(append([]string{"upgrade", "driftless", i.release.chart, "--reset-then-reuse-values", "--set=tls.source=none,image.tag=" + tag}, more...)...)
 }
 
 // expectImages checks, without waiting, that the servers are ready and have these tags.

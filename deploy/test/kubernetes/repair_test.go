@@ -25,7 +25,7 @@ func TestUpgradesRepairAFirstInstallationThatHasFailed(t *testing.T) {
 	}
 
 	helm("upgrade", this.version)
-	if jobs := i.kubectl("get", "jobs", "--output=name"); jobs != "" {
+	if jobs := i.kubectl("get", "jobs", "--selector=driftless/task!=certificates", "--output=name"); jobs != "" {
 		t.Errorf("there is a cluster, and another would be founded if it were lost: %s", jobs)
 	}
 	i.mustRun("helm", "uninstall", "driftless", "--namespace=repaired", "--wait")

@@ -106,7 +106,8 @@ func applyManifestsOver(t *testing.T, hadController bool) {
 	old, this := releaseNamed(t, "previous"), releaseNamed(t, "this")
 	i := inNamespace(t, fmt.Sprint("applied-", hadController))
 	apply := func(chart, version string, bootstrap bool) {
-		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks",
+		plaintext := map[string]string{old.chart: "--set=tls.source=", this.chart: "--set=tls.source=none"}
+		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks", plaintext[chart],
 			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap),
 			fmt.Sprint("--set=rollout.enabled=", hadController || chart == this.chart))
 		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace="+i.namespace, "--filename=-")

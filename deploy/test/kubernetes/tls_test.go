@@ -29,10 +29,13 @@ func TestTLSIsTurnedOnAndOffInARunningRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	i.mustRunWithInput(certificateKind, "kubectl", "apply", "--filename=-")
-	i.mustRun("helm", "install", "driftless", this.chart, "--namespace=secured", "--wait", "--timeout=10m", "--set=storage.size=1Gi,image.tag="+this.version)
+	i.mustRun("helm", "install", "driftless", this.chart, "--namespace=secured", "--wait", "--timeout=10m", "--set=storage.size=1Gi,tls.source=none,image.tag="+this.version)
 	i.runInPod(1, "kv", "put", "kept", "always", "--timeout=1m")
 
-	for _, source := range []string{"cert-manager", ""} {
+	for _, source := range []string{"cert-manager", "none", "chart"} {
+		if source == "chart" { // The Secrets of the earlier source have the names that the chart's job would use.
+			i.kubectl("delete", "secrets", "driftless-clients", "driftless-peers")
+		}
 		i.spares([]uint32{1, 2, 3}, "after a change of tls.source", func() {
 			notes := i.upgrade(this, "--set=tls.issuer.name=ours,tls.source="+source)
 			if !strings.Contains(notes, "Replace them together") {
@@ -48,8 +51,9 @@ func TestTLSIsTurnedOnAndOffInARunningRelease(t *testing.T) {
 		if got := i.runInPod(1, "kv", "get", "kept", "--timeout=1m"); got != "always" {
 			t.Errorf("with tls.source=%q the key has the value %q", source, got)
 		}
-		if secured := i.certificateName("driftless-1.driftless-peers.secured.svc.cluster.local:7400") == "issued"; secured != (source != "") {
-			t.Errorf("with tls.source=%q the server shows the issued certificate: %t", source, secured)
+		want := map[string]string{"cert-manager": "issued", "none": "", "chart": "driftless-server"}[source]
+		if got := i.certificateName(i.address(1)); got != want {
+			t.Errorf("with tls.source=%q the server shows the certificate %q, want %q", source, got, want)
 		}
 	}
 }

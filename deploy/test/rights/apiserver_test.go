@@ -1,4 +1,5 @@
-// Package rights tests who may install and upgrade the Helm chart, against a real API server without nodes.
+// Package rights tests who may install and upgrade the Helm chart, and which upgrades the chart refuses, against a real
+// API server without nodes.
 package rights
 
 import (

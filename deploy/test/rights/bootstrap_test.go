@@ -15,7 +15,11 @@ func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 			t.Run(helm+"/"+name, func(t *testing.T) {
 				r := newRelease(t, helm, helm+"-"+name, inNamespace)
 				for _, chart := range []string{first, today} { // The second apply would fail if the job had changed.
-					manifests := r.runHelm("template", "driftless", chartPath(t, chart), "--set=image.tag=same",
+					values := "--set=image.tag=same"
+					if chart != first {
+						values += ",tls.source=none"
+					}
+					manifests := r.runHelm("template", "driftless", chartPath(t, chart), values,
 						"--dry-run=server", "--kube-version=1.34.3", "--skip-tests", withoutHookJobs,
 						"--take-ownership") // Helm 4 otherwise rejects objects that kubectl has created.
 					r.kubectl(manifests, "apply", "--filename=-")

@@ -16,7 +16,8 @@ const (
 const (
 	onDelete = "OnDelete"
 	rolling  = "RollingUpdate"
-	newImage = "image.tag=new"
+	// newImage upgrades a release that has the previous chart's default, plaintext.
+	newImage = "image.tag=new,tls.source=none"
 )
 
 // These are the two kinds of binding that can give the user team the role admin. The chart looks only at RoleBindings,
@@ -36,7 +37,7 @@ var histories = []struct {
 }{
 	{
 		"an administrator installs and scales", inNamespace,
-		[]step{{team, today, ""}, {team, today, "replicas=5"}},
+		[]step{{team, today, ""}, {team, today, "replicas=5,tls.applications={shop}"}},
 		onDelete,
 	},
 	{
@@ -56,12 +57,12 @@ var histories = []struct {
 	},
 	{
 		"an administrator upgrades what root installed with RollingUpdate", inNamespace,
-		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, newImage}, {team, today, "image.tag=newer"}},
+		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, newImage}, {team, today, "image.tag=newer,tls.source=none"}},
 		rolling,
 	},
 	{
 		"an administrator scales what root installed by choosing OnDelete", inNamespace,
-		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, "replicas=5,rollout.strategy=OnDelete"}},
+		[]step{{root, previous, "rollout.strategy=RollingUpdate"}, {team, today, "replicas=5,rollout.strategy=OnDelete,tls.source=none"}},
 		onDelete,
 	},
 	{

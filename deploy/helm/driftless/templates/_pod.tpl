@@ -44,7 +44,7 @@ the command the servers' addresses and which certificate to use. */ -}}
 {{ include "driftless.smallResources" . }}
 volumeMounts:
   - {name: settings, mountPath: /etc/driftless, readOnly: true}
-  {{- if or .Values.tls.source .hook }}
+  {{- if or (include "driftless.hasTLS" .) .hook }}
   - {name: clients, mountPath: /certificates/clients, readOnly: true}
   {{- end }}
 {{- end -}}
@@ -60,7 +60,7 @@ the new values turn TLS off. That volume is optional, because its Secret may not
       - {key: driftless.yaml, path: driftless.yaml}
       - {key: context, path: context}
       - {key: cluster.json, path: contexts/cluster.json}
-{{- if or .Values.tls.source .hook }}
+{{- if or (include "driftless.hasTLS" .) .hook }}
 - name: clients
   secret: {secretName: {{ include "driftless.clientSecret" . }}, defaultMode: 0440{{ if .hook }}, optional: true{{ end }}}
 {{- end }}

@@ -1,7 +1,4 @@
 {{- if include "driftless.hasRules" . }}
-{{- if not .Values.tls.source }}
-{{- fail "access: rules know clients by their certificates, so set tls.source" }}
-{{- end }}
 # The access rules have a ConfigMap of their own, which only the servers mount. The hooks of the upgrade that turns the
 # rules on can therefore start before this ConfigMap exists.
 apiVersion: v1

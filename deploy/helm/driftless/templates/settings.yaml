@@ -5,11 +5,23 @@
 {{- if and (not $to) (or .Values.backup.claim .Values.backup.credentialsSecret (pick .Values.settings "backup-every" "backup-keep" "backup-keep-for")) }}
 {{- fail "settings.backup-to is not set, so the servers would take no backups: set it, or remove backup.claim, backup.credentialsSecret and the other settings.backup-*" }}
 {{- end }}
+{{- if and (hasKey .Values "access") (not (.Values.access | default "" | trim)) }}
+{{- fail "access is empty: give it the text of the rules, or set access=none to let every client use all keys" }}
+{{- end }}
+{{- if and (hasKey .Values.settings "operators") (not (regexMatch `[^,\s]` (.Values.settings.operators | default ""))) }}
+{{- fail "settings.operators is empty: list the names of the operators' certificates, or remove the value" }}
+{{- end }}
+{{- if and (include "driftless.operators" .) (not (include "driftless.hasTLS" .)) }}
+{{- fail "access and settings.operators know clients by their certificates, so they can't be used with tls.source=none" }}
+{{- end }}
+{{- $name := include "driftless.name" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "driftless.name" . }}
+  name: {{ $name }}
   labels: {{- include "driftless.labels" . | nindent 4 }}
+  annotations:
+    driftless/tls-source: {{ include "driftless.tlsSource" . }}
 data:
   # The configuration file that all servers share. The StatefulSet sets each server's ID and advertised addresses in
   # environment variables.
@@ -24,7 +36,7 @@ data:
       {{- range $id := untilStep 1 (int (add1 .Values.replicas)) 1 }}
       {{ $id }}: {{ include "driftless.name" $ }}-{{ $id }}.{{ include "driftless.peers" $ }}:7300
       {{- end }}
-    {{- if .Values.tls.source }}
+    {{- if include "driftless.hasTLS" . }}
     ca: /certificates/clients/ca.crt
     certificate: /certificates/clients/tls.crt
     key: /certificates/clients/tls.key
@@ -35,17 +47,32 @@ data:
     {{- else }}
     plaintext: true
     {{- end }}
-    {{- $settings := .Values.settings }}
     {{- if include "driftless.hasRules" . }}
-    {{- /* The servers and the chart's jobs share one certificate. Its name is added to the setting operators, which
-    lists the clients that may administer the cluster and bypass the access rules. */}}
-    {{- $named := get $settings "operators" | splitList "," }}
-    {{- $settings = omit $settings "operators" }}
     access: /access/access.txt
-    operators: {{ prepend $named (include "driftless.clients" .) | compact | uniq | join "," | toJson }}
+    {{- else if .Values.access }}
+    access: none
     {{- end }}
-    {{- range $name, $value := $settings }}
-    {{ $name }}: {{ toJson $value }}
+    {{- with include "driftless.operators" . }}
+    operators: {{ toJson . }}
+    {{- end }}
+    {{- /* Plaintext ports check the Host header, and the admin port is plaintext even with TLS. */}}
+    {{- $hosts := list $name (printf "%s-peers" $name) }}
+    {{- range $id := untilStep 1 (int (add1 .Values.replicas)) 1 }}
+    {{- $hosts = append $hosts (printf "%s-%d.%s-peers" $name $id $name) }}
+    {{- end }}
+    hosts:
+      {{- range $host := $hosts }}
+      {{- range include "driftless.aliases" (merge (dict "host" $host) $) | splitList "," }}
+      - {{ . }}
+      {{- end }}
+      {{- end }}
+      {{- range .Values.settings.hosts }}
+      - {{ toJson . }}
+      {{- end }}
+    {{- range $setting, $value := omit .Values.settings "operators" "hosts" }}
+    {{- if ne (toString $value) "" }}
+    {{ $setting }}: {{ toJson $value }}
+    {{- end }}
     {{- end }}
   # The client configuration (see 'driftless context'), with which commands in the chart's pods reach this cluster
   # without flags.
@@ -56,7 +83,7 @@ data:
     {{- $servers = append $servers (printf "%s-%d.%s:7400" (include "driftless.name" $) $id (include "driftless.peers" $)) }}
     {{- end }}
     {{- $context := dict "servers" $servers }}
-    {{- if .Values.tls.source }}
+    {{- if include "driftless.hasTLS" . }}
     {{- $_ := set $context "ca" "/certificates/clients/ca.crt" }}
     {{- $_ := set $context "certificate" "/certificates/clients/tls.crt" }}
     {{- $_ := set $context "key" "/certificates/clients/tls.key" }}
