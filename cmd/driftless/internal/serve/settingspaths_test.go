@@ -24,7 +24,7 @@ func TestPathsAreRelativeToTheSettingsFileDespiteCopiesInTheWorkingDirectory(t *
 
 func TestAServerDoesNotLeaveItsDataOrBackupsInTheWorkingDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, file := range []string{"data/identity", "etc/data/identity", "saved/a.backup"} {
+	for _, file := range []string{"data/identity", "etc/data/identity", "saved/a.backup", "only/identity", "etc/only/notes"} {
 		clitest.WriteText(t, file, "")
 	}
 	for _, c := range []struct {
@@ -32,6 +32,7 @@ func TestAServerDoesNotLeaveItsDataOrBackupsInTheWorkingDirectory(t *testing.T) 
 		wantRefusal bool
 	}{
 		{"etc/f.yaml", "directory: data", true},
+		{"etc/f.yaml", "directory: only", true},
 		{"etc/f.yaml", "directory: new\nbackup-to: saved", true},
 		{"etc/f.yaml", "directory: new\nbackup-to: new-backups", false},
 		{"f.yaml", "directory: data\nbackup-to: saved", false},
