@@ -83,8 +83,7 @@ func (c *Context) PinCluster(ctx context.Context, from *client.Client) {
 
 // memberAddresses asks the context's servers for the client addresses of a cluster's members.
 func (c *Context) memberAddresses(ctx context.Context, from *client.Client, cluster uint64) (addresses []string) {
-	_, own := findMember(ctx, from, cluster, c.Servers)
-	for _, m := range own.GetMembers() {
+	for _, m := range findMember(ctx, from, cluster, c.Servers).GetMembers() {
 		addresses = append(addresses, m.GetClientAddress())
 	}
 	return addresses
@@ -100,14 +99,14 @@ func (c *Context) WritePin(cluster uint64, members []string) error {
 	return atomicfile.Replace(contexts.ClusterNumberPath(path), []byte(strings.Join(lines, "\n")+"\n"))
 }
 
-// findMember returns an address at which a member of a cluster answers, and its status; or nil.
-func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) (string, *api.StatusResponse) {
+// findMember returns the status of a cluster's member that answers at one of the addresses, or nil.
+func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) *api.StatusResponse {
 	isOwn := func(answer *api.StatusResponse) bool { return answer.GetCluster() == cluster && !answer.GetRemoved() }
 	answers := operator.StatusOfEach(ctx, from, addresses, isOwn)
 	if at := slices.IndexFunc(answers, isOwn); at >= 0 {
-		return addresses[at], answers[at]
+		return answers[at]
 	}
-	return "", nil
+	return nil
 }
 
 // unpinCluster lets a context accept any cluster again.
@@ -139,7 +138,7 @@ func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, clus
 	if 2*len(others) >= len(c.Servers) {
 		return
 	}
-	if _, own := findMember(ctx, from, c.Cluster, slices.DeleteFunc(append(others, c.Members...), isNew)); own == nil && ctx.Err() == nil {
+	if findMember(ctx, from, c.Cluster, slices.DeleteFunc(append(others, c.Members...), isNew)) == nil && ctx.Err() == nil {
 		_ = c.WritePin(cluster, members)
 	}
 }
