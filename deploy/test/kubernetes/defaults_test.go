@@ -163,9 +163,9 @@ func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) 
 		install("--wait=hookOnly")
 		i.until("a server refuses to start", func() bool {
 			said, _ := runCommand("", "kubectl", "logs", "driftless-1", "--namespace="+i.namespace)
-			return strings.Contains(said, "access: none")
+			return strings.Contains(said, "has been protected by access rules")
 		})
-		i.upgrade(this, "--no-hooks", "--set=access=shop read kept")
+		i.upgrade(this, "--set=access=shop read kept")
 		i.awaitRollout()
 		if !i.reads(i.applicationTLS("shop")) || i.reads(application) {
 			i.Error("the rules are not in force")
@@ -189,6 +189,27 @@ func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) 
 			i.Error("got the value with the old certificate, want a refusal")
 		}
 	})
+}
+
+func TestAppliedManifestsIssueTheirCertificatesOnce(t *testing.T) {
+	this := releaseNamed(t, "this")
+	i := inNamespace(t, "manifests")
+	apply := func(values string) {
+		manifests := i.mustRun("helm", "template", "driftless", this.chart, "--namespace="+i.namespace, "--no-hooks",
+			"--set=storage.size=1Gi,image.tag="+this.version, "--set="+values)
+		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace="+i.namespace, "--filename=-")
+	}
+	apply("")
+	i.awaitRollout()
+	i.runInPod(1, "kv", "put", "kept", "always", "--timeout=1m")
+	first := i.applicationTLS("default")
+	apply("tls.applications={default,shop}")
+	if !i.reads(i.applicationTLS("shop")) {
+		t.Error("the new application can't read")
+	}
+	if now := i.applicationTLS("default"); !now.Certificates[0].Leaf.Equal(first.Certificates[0].Leaf) {
+		t.Error("the second job has replaced a certificate")
+	}
 }
 
 func TestAPlaintextReleaseIsUpgradedOnlyIfItsSourceIsStated(t *testing.T) {

@@ -105,28 +105,30 @@ func TestAppliedManifestsTakeNoSecondServerAway(t *testing.T) {
 func applyManifestsOver(t *testing.T, hadController bool) {
 	old, this := releaseNamed(t, "previous"), releaseNamed(t, "this")
 	i := inNamespace(t, fmt.Sprint("applied-", hadController))
-	apply := func(chart, version string, bootstrap bool) {
-		plaintext := map[string]string{old.chart: "--set=tls.source=", this.chart: "--set=tls.source=none"}
-		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks", plaintext[chart],
-			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap),
-			fmt.Sprint("--set=rollout.enabled=", hadController || chart == this.chart))
+	const plaintext = "tls.source=none,bootstrap=false"
+	apply := func(chart, version, values string) {
+		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks",
+			"--set=storage.size=1Gi,image.tag="+version, "--set="+values)
 		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace="+i.namespace, "--filename=-")
 	}
-	apply(old.chart, old.version, true)
+	apply(old.chart, old.version, fmt.Sprint("rollout.enabled=", hadController))
 	i.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/driftless", "--timeout=10m")
 
+	// The chart can't see that these servers use plaintext, so it renders TLS if tls.source is missing.
+	i.spares([]uint32{1, 2, 3}, "after a change of tls.source", func() { apply(this.chart, this.version, "bootstrap=false") })
+
 	bringBack := i.takeAway(1)
-	i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { apply(this.chart, this.version, false) })
+	i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { apply(this.chart, this.version, plaintext) })
 	bringBack()
 	i.awaitRollout()
 
 	before := i.uids(1, 2)
-	apply(this.chart, "wrong", false)
+	apply(this.chart, "wrong", plaintext)
 	i.until("the image can't be had", func() bool { return strings.Contains(i.kubectl("get", "pods"), "ImagePull") })
 	i.runInPod(1, "kv", "put", "written", "meanwhile", "--timeout=1m")
 	if now := i.uids(1, 2); now != before {
 		t.Errorf("a wrong image has taken a second server away: the pods were\n%s\nand are\n%s", before, now)
 	}
-	apply(this.chart, this.version, false)
+	apply(this.chart, this.version, plaintext)
 	i.awaitRollout()
 }
