@@ -18,7 +18,7 @@ import (
 const (
 	callerCount = 8
 	// connections is the number of Go clients, which all callers share and each of which has a watcher. The first client
-	// outlives a cluster that is lost, and the second is created anew with the next cluster.
+	// outlives a cluster that is restored, and the second is created anew with the next cluster.
 	connections = 2
 	keptKeys    = 64 // This many keys survive a checkpoint, so that the store has old keys, but does not grow.
 )

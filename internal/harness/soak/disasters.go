@@ -62,6 +62,9 @@ func (r *run) replaceCluster(left, inherited *contents, command ...string) {
 	r.destroy(r.members...)
 	r.start(r.members...)
 	r.reconnect(connections - 1)
+	if command[0] == "bootstrap" { // A client follows only a restored cluster.
+		r.reconnect(0)
+	}
 	c.tasks.Go(lost.group.End) // The run waits for these callers even if the step fails.
 	c.beginEpoch(0)            // The new callers meet the cluster while it is being created.
 	r.create(command...)

@@ -104,7 +104,7 @@ func (a *application) run(ctx context.Context) {
 
 func (a *application) renewClient() {
 	_ = a.client.Close() // The error is ignored, because package world checks that no connection stays open.
-	a.client = a.newClient(a.entryAddresses, a.cluster)
+	a.client = &lastingClient{a.newClient(a.entryAddresses, a.cluster), a.world.Model.Generation(), -1}
 }
 
 func (a *application) newTickRead() *request {

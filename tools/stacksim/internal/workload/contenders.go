@@ -19,20 +19,20 @@ import (
 // A contender acquires locks repeatedly, in a simulated process of its own that is sometimes paused.
 type contender struct {
 	*host
-	own  *client.Client
+	own  *lastingClient
 	self seeded.Process
 }
 
 func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
-	c.own = h.newClient(h.entryAddresses(), 0)
-	defer c.own.Close() //nolint:errcheck // Package world checks that no connection stays open.
-	// A new Go client ties itself to the first cluster that serves it. So read a key now, before a server of another cluster appears.
-	if h.world.Plan.Has(plan.ForeignServer) {
-		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
-	}
+	c.connect(ctx)
+	defer func() { _ = c.own.Close() }() // Package world checks that no connection stays open.
 	for h.think(ctx) {
+		if h.world.Model.HasBegunEmptyAfter(c.own.createdIn) {
+			_ = c.own.Close()
+			c.connect(ctx)
+		}
 		h.busy++
 		ttl := time.Second + rand.N(seeded.OneOf(time.Second, 4*time.Second))
 		wanted := &claim{key: seeded.OneOf(lockKeys[0], seeded.OneOf(lockKeys...)), ttl: ttl}
@@ -47,6 +47,14 @@ func (h *host) contend(ctx context.Context) {
 			c.hold(ctx, wanted)
 		}
 		h.busy--
+	}
+}
+
+func (c *contender) connect(ctx context.Context) {
+	c.own = c.newLastingClient()
+	// A new Go client ties itself to the first cluster that serves it. So read a key now, before a server of another cluster appears.
+	if c.world.Plan.Has(plan.ForeignServer) {
+		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
 	}
 }
 
@@ -87,7 +95,7 @@ func (wl *Workload) newLastingClaim() *claim {
 func (c *contender) giveUpEarly(ctx context.Context) {
 	w, wanted := c.world, c.newLastingClaim()
 	patience := rand.N(6*w.Plan.Timing.Network + 2*w.Plan.Timing.Sync)
-	own, isScript := c.own, rand.N(3) == 0 && w.Cluster != 0
+	own, isScript := c.own.Client, rand.N(3) == 0 && w.Cluster != 0
 	if isScript { // Act like a short-lived program, which closes its client as soon as the call returns.
 		own, patience = c.newClient(w.Addresses(), w.Cluster), patience+rand.N(12*w.Plan.Timing.Network)
 		defer func() { c.locks.checkClosed(wanted, own.Close()) }()

@@ -7,15 +7,44 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
+// A lastingClient is a Go client that names no cluster, and outlives clusters.
+type lastingClient struct {
+	*client.Client
+	createdIn int // This and servedIn are generations of the cluster.
+	servedIn  int // It is -1 until viaClient has succeeded, which ties the client to a cluster.
+}
+
+func (h *host) newLastingClient() *lastingClient {
+	return &lastingClient{h.newClient(h.entryAddresses(), 0), h.world.Model.Generation(), -1}
+}
+
+// replaceIfRefused reports whether a client has refused an empty cluster that has replaced its own. The host then creates
+// a new client, as the error advises.
+func (h *host) replaceIfRefused(c *lastingClient, err error) bool {
+	isRefused := reasonOf(err) == protocol.WrongCluster && h.world.Model.HasBegunEmptyAfter(c.createdIn)
+	if isRefused && c == h.client {
+		h.replaced, h.client = append(h.replaced, c), h.newLastingClient()
+	}
+	return isRefused
+}
+
 // viaClient is the route through the host's long-lived Go client.
 func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error) {
-	r.PinnedToCluster = h.served && r.isConditional() && !h.custom()
-	outcome, err := h.sendWith(ctx, h.client, r)
-	h.served = h.served || err == nil
+	c, generation := h.client, h.world.Model.Generation()
+	r.PinnedToCluster = c.servedIn >= 0 && r.isConditional() && !h.custom()
+	outcome, err := h.sendWith(ctx, c.Client, r)
+	if h.replaceIfRefused(c, err); err == nil && generation == h.world.Model.Generation() {
+		if c.servedIn >= 0 && h.world.Model.IsUnrelatedTo(c.servedIn) {
+			h.world.Fail(result.OneCluster, "the client at %s has followed a cluster that began empty", h.address)
+		}
+		c.servedIn = generation
+	}
 	return outcome, err
 }
 

@@ -33,8 +33,8 @@ type host struct {
 	dial     memnet.Dialer
 	byteTime time.Duration // byteTime is the time per byte on the Go clients' connections, or 0 for no limit.
 	tls      *tls.Config
-	client   *client.Client
-	served   bool                        // served is set once viaClient has succeeded, which ties client to that cluster.
+	client   *lastingClient
+	replaced []*lastingClient            // They stay open, because calls may still use them.
 	grpc     map[string]*grpc.ClientConn // The keys are server addresses.
 	http     *http.Client
 
@@ -49,7 +49,7 @@ func (wl *Workload) newHost(address string, settings *tls.Config) *host {
 		Workload: wl, address: address, network: network, dial: wl.world.Dialer(network), tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
-	h.client = h.newClient(wl.entryAddresses(), 0)
+	h.client = h.newLastingClient()
 	h.http = &http.Client{Transport: &http.Transport{
 		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
@@ -95,7 +95,9 @@ func (h *host) newClient(servers []string, cluster uint64) *client.Client {
 
 // close closes the host's clients. It ignores errors, because package world checks that no connection stays open.
 func (h *host) close() {
-	_ = h.client.Close()
+	for _, c := range append(h.replaced, h.client) {
+		_ = c.Close()
+	}
 	for _, connection := range h.grpc {
 		_ = connection.Close()
 	}

@@ -232,18 +232,27 @@ func (h *host) startMirror(ctx context.Context, name string) {
 	w, prefix := &watcher{name: name}, h.drawPrefix()
 	h.watchers = append(h.watchers, w)
 	h.start(func() {
-		for now, err := range h.client.Mirror(ctx, prefix) {
-			if ctx.Err() != nil {
-				return
-			}
-			if err != nil {
-				h.world.Fail(result.WatchComplete, "%s has ended: %v", name, err)
-			}
-			if w.tracked = h.checkMirror(name, prefix, w.tracked, now.Revision, now.Items); h.takesBreak() {
-				seeded.Sleep(ctx, rand.N(time.Second))
-			}
+		for again := true; again; {
+			again = h.mirror(ctx, w, prefix)
 		}
 	})
+}
+
+// mirror checks the copies of a mirror until it ends, and reports whether a new client must continue it.
+func (h *host) mirror(ctx context.Context, w *watcher, prefix string) (again bool) {
+	c := h.client
+	for now, err := range c.Mirror(ctx, prefix) {
+		if ctx.Err() != nil || h.replaceIfRefused(c, err) {
+			break
+		}
+		if err != nil {
+			h.world.Fail(result.WatchComplete, "%s has ended: %v", w.name, err)
+		}
+		if w.tracked = h.checkMirror(w.name, prefix, w.tracked, now.Revision, now.Items); h.takesBreak() {
+			seeded.Sleep(ctx, rand.N(time.Second))
+		}
+	}
+	return ctx.Err() == nil
 }
 
 // checkMirror checks a mirror's keys against the model. Pass the previous call's result as before, or nil for the first call.
