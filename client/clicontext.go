@@ -13,7 +13,7 @@ import (
 // LoadContext returns a [Config] with the server addresses and certificates of a context of the command line, as
 // `driftless up` and `driftless context add` create it. An empty name selects the context that the command line uses:
 // the one that the environment variable DRIFTLESS_CONTEXT names, or else the current context. LoadContext returns an
-// error if there is no such context, or if its certificates can't be loaded.
+// error if there is no such context, if the variable is set but empty, or if the certificates can't be loaded.
 //
 // If the command line has already used the context, [Config.Cluster] is set to the cluster that it found. A context of
 // `driftless up` sets no cluster ID, because its certificates fit no other cluster.

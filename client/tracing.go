@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -21,7 +22,8 @@ func (c *Client) trace(ctx context.Context, name string) (traceparent string, en
 			trace.WithAttributes(attribute.String("db.system.name", "driftless"), attribute.String("db.operation.name", name)))
 		end = func(err error) {
 			if err != nil {
-				span.SetStatus(codes.Error, err.Error())
+				failure := errorOf(err) // Its message may name a key.
+				span.SetStatus(codes.Error, cmp.Or(failure.Reason, failure.code.String()))
 			}
 			span.End()
 		}

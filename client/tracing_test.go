@@ -55,7 +55,7 @@ func TestOneSpanCoversAllAttemptsOfATracedRequest(t *testing.T) {
 		}
 		if want := []string{
 			"driftless put client 0200000000000000 10ms db.operation.name=put,db.system.name=driftless {Unset }",
-			"driftless get client 0200000000000000 0s db.operation.name=get,db.system.name=driftless {Error driftless: wrong_machine}",
+			"driftless get client 0200000000000000 0s db.operation.name=get,db.system.name=driftless {Error WRONG_MACHINE}",
 		}; !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
