@@ -2,11 +2,13 @@ package main
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
@@ -103,7 +105,7 @@ func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
 	u.mustRun("cluster restore " + saved + " " + fresh[0])
 }
 
-func TestARecoveryCreatesNothingWhileADirectoryIsUnread(t *testing.T) {
+func TestARecoveryCreatesNothingWhileADirectoryIsUnreadOrItsRulesWouldEnd(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
@@ -113,6 +115,14 @@ func TestARecoveryCreatesNothingWhileADirectoryIsUnread(t *testing.T) {
 	u.mustRun("kv put a 1")
 	ends[0]()
 	u.expect("cluster recover "+u.disk(1)+" "+t.TempDir()+" "+places[1], cli.ExitRefused, "another directory may have had more")
+	marker := filepath.Join(u.disk(1), datadir.HadRules)
+	if err := os.WriteFile(marker, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u.expect("cluster recover "+u.disk(1)+" "+places[1], cli.ExitRefused, "has had access rules, and server 2 has none")
+	if err := os.Remove(marker); err != nil {
+		t.Fatal(err)
+	}
 	u.mustRun("context add new " + address(places[1]))
 	u.expect("cluster status", cli.ExitFailed, "no cluster yet")
 	u.mustRun("cluster recover " + u.disk(1) + " " + places[1])
