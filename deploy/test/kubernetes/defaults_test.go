@@ -191,7 +191,7 @@ func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) 
 	})
 }
 
-func TestAppliedManifestsIssueTheirCertificatesOnce(t *testing.T) {
+func TestAppliedManifestsIssueOnlyTheCertificatesThatAreMissing(t *testing.T) {
 	this := releaseNamed(t, "this")
 	i := inNamespace(t, "manifests")
 	apply := func(values string) {
@@ -209,6 +209,15 @@ func TestAppliedManifestsIssueTheirCertificatesOnce(t *testing.T) {
 	}
 	if now := i.applicationTLS("default"); !now.Certificates[0].Leaf.Equal(first.Certificates[0].Leaf) {
 		t.Error("the second job has replaced a certificate")
+	}
+
+	// The peers' CA is lost with their Secret. A restarted server must still find the two that kept running.
+	i.kubectl("delete", "secret", "driftless-peers")
+	i.kubectl("delete", "jobs", "--selector=driftless/task=certificates")
+	apply("")
+	i.deleteServer("driftless-1")
+	if !i.reads(first) {
+		t.Error("the restarted server does not serve")
 	}
 }
 

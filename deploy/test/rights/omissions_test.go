@@ -62,7 +62,7 @@ func TestAnUpgradeEndsAProtectionOnlyIfItsValuesSaySo(t *testing.T) {
 func (r *release) expectRefusal(advice, flag string) {
 	r.t.Helper()
 	state := func() string {
-		return r.kubectl("", "get", "all,configmaps,secrets,roles,networkpolicies", "--output=jsonpath={..resourceVersion}")
+		return r.kubectl("", "get", "all,configmaps,secrets,roles,networkpolicies", "--output=jsonpath={.items[*].metadata.resourceVersion}")
 	}
 	before := state()
 	said, err := exec.CommandContext(r.t.Context(), r.helm, "upgrade", "driftless", today, "--namespace="+r.namespace,
