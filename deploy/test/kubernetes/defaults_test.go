@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -68,8 +69,10 @@ func (i *installation) applicationTLS(name string) *tls.Config {
 // get requests a URL from the pod at address, whatever host the URL names. It returns the status and the body, or the
 // text of an error.
 func get(address, url string, settings *tls.Config) string {
-	dial := func(network, _ string) (net.Conn, error) { return net.Dial(network, address) }
-	c := http.Client{Timeout: waitTimeout, Transport: &http.Transport{Dial: dial, TLSClientConfig: settings, DisableKeepAlives: true}}
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	c := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DialContext: dial, TLSClientConfig: settings, DisableKeepAlives: true}}
 	response, err := c.Get(url)
 	if err != nil {
 		return err.Error()
