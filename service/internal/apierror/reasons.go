@@ -166,7 +166,7 @@ var errorReasons = []Description{
 	{
 		protocol.WrongCluster, codes.FailedPrecondition, http.StatusMisdirectedRequest, 0,
 		"The request is for another cluster. If your cluster was replaced, read your data again, because the old " +
-			"revisions and sessions are invalid.",
+			"revisions and sessions are invalid. Unless it was restored, that takes a new Go client.",
 	},
 	{
 		protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,

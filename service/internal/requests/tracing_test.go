@@ -52,8 +52,6 @@ func spansOfPut(others ...string) []string {
 	return slices.Sorted(slices.Values(append(others, "Put > append", "Put > apply", "Put > fsync", "Put > quorum", "Put > reply")))
 }
 
-const emptyKeyText = "kv: a key of 0 bytes, but keys have 1 to 1024"
-
 func TestASampledRequestHasASpanWithItsErrorOrTheServersSteps(t *testing.T) {
 	spans := tracetest.NewSpanRecorder()
 	fixtures.WithCluster(t, 1, fixtures.WithTracing(spans), func(c *fixtures.Cluster) {
@@ -67,11 +65,11 @@ func TestASampledRequestHasASpanWithItsErrorOrTheServersSteps(t *testing.T) {
 		store.Put(sampled, &api.PutRequest{Key: "a"})
 		expectSpans(c, spans, spansOfPut("caller > Put a=1,b=2")...)
 		store.Get(metadata.AppendToOutgoingContext(c.Ctx, tracing.Header, sampledCaller), &api.GetRequest{})
-		expectSpans(c, spans, "caller > Get "+emptyKeyText)
+		expectSpans(c, spans, "caller > Get "+protocol.BadKey)
 
 		traced := fmt.Sprintf("traceparent:%q ", sampledCaller)
 		sendQuestions(c, recordPipeline(c, 1), 0, traced+`put:{key:"a"}`, traced+`get:{}`, `delete:{key:"a"}`)
-		expectSpans(c, spans, spansOfPut("caller > Put", "caller > Get "+emptyKeyText)...)
+		expectSpans(c, spans, spansOfPut("caller > Put", "caller > Get "+protocol.BadKey)...)
 	})
 }
 
@@ -83,7 +81,7 @@ func TestATraceFollowsARequestOverHTTPToTheLeader(t *testing.T) {
 			{"PUT /v1/keys/a\ntracestate: a=1\ntraceparent: " + sampledCaller, "", 200, ""},
 			{"GET /v1/keys/\ntraceparent: " + sampledCaller, "", 400, ""},
 		})
-		expectSpans(c, spans, spansOfPut("caller > PUT a=1", "PUT > Put a=1", "caller > GET "+emptyKeyText)...)
+		expectSpans(c, spans, spansOfPut("caller > PUT a=1", "PUT > Put a=1", "caller > GET "+protocol.BadKey)...)
 	})
 }
 
