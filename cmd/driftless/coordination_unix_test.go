@@ -82,6 +82,7 @@ func TestScriptsCoordinateAndUndoWrites(t *testing.T) {
 		"delete if":  {`driftless put a 1 >&2; driftless del a --revision 2 >&2 || driftless del a --revision 1`, "removed at revision 2"},
 		"diff":       {saved + "driftless diff saved --prefix p/ | cut -d: -f1", "changed  p/a\ndeleted  p/b\nadded    p/c"},
 		"preview":    {saved + "driftless revert saved --key p/a >&2 || echo $?; driftless get p/a", "1\nbad"},
+		"no preview": {"driftless cluster backup same >&2; driftless revert same --all >&2; echo $?", "0"},
 		"revert":     {saved + "driftless revert saved --prefix p/ --delete --yes >&2; driftless list", "p/a\t1\np/b\t2\nq\t5"},
 		"import":     {saved + "driftless export q --backup saved | driftless import; driftless get q", "wrote 1 key\n3"},
 		"bad import": {`printf '{"key":"a","value":""}\nx' | driftless import 2>&1 | grep -o 'line 2'; driftless list`, "line 2"},

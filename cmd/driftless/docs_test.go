@@ -215,7 +215,7 @@ scripts: its fields are stable across releases, although later releases may add 
 A field marked ´?´ may be absent. ´servers[].id´ means the ´id´ field of each element in the ´servers´ array.
 
 ´kv export´ can end with a line that is not a key: ´{"progress":true}´ if there are no keys, and ´{"incomplete":true}´ if it
-has failed partway. ´kv import´ needs these lines to tell a failed export from a complete one.
+has failed partway, as ´kv list´ does. ´kv import´ needs these lines to tell a failed export from a complete one.
 `
 
 const settingsHead = `# Server configuration reference

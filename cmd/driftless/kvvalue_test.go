@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,10 +42,12 @@ func TestAValueComesFromStandardInputUnlessThatIsEmptyByAccident(t *testing.T) {
 		{name: "a swap with a dash", line: "cas key 1 -", input: strings.NewReader("swapped"), value: "swapped"},
 		{name: "a dash", line: "put key -", input: strings.NewReader("-"), value: "-"},
 		{name: "a pipe", line: "put key -", input: strings.NewReader("piped"), value: "piped"},
+		{name: "a dash after --", line: "put key -- -", input: strings.NewReader("a loop's input"), value: "-"},
+		{name: "a dash and more", line: "put key - more", input: strings.NewReader("piped"), code: cli.ExitUsage, value: "-"},
 		{name: "an empty file", line: "put key", input: fileAtItsEnd("")},
 	} {
 		words := strings.Fields(step.line)
-		c := u.command(append(words, "--timeout", testTimeout.String())...)
+		c := u.command(slices.Insert(slices.Clone(words), 1, "--timeout", testTimeout.String())...)
 		c.Stdin = step.input
 		said, _ := c.CombinedOutput()
 		if code, value := c.ProcessState.ExitCode(), u.mustRun("kv get "+words[1]); code != step.code || value != step.value {

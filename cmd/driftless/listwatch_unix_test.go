@@ -84,20 +84,22 @@ func TestAnImportRefusesAnExportThatHasFailedPartway(t *testing.T) {
 	u.mustRun("context add one " + address(places[0]))
 	u.mustRun("cluster bootstrap " + places[0])
 	u.shell(`for key in $(seq 32); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done`)
-	export, imports := u.command("kv", "export", "--timeout", "1m"), u.command("kv", "import")
-	out, err := export.StdoutPipe()
-	if err := errors.Join(err, export.Start()); err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewReader(out)
-	_, _ = lines.Peek(1) // The export has begun, and is longer than the connection buffers.
-	ends[0]()
-	u.servers(1, 1)
-	imports.Stdin = lines
-	said, err := imports.CombinedOutput()
-	_ = export.Wait() // The import has to notice the failure without this exit code.
-	if want := "the export has failed before its end"; err == nil || !strings.Contains(string(said), want) {
-		t.Errorf("got %v and %q, want a failure and %q", err, said, want)
+	for _, line := range []string{"kv export --timeout 1m", "kv list --json --timeout 1m"} {
+		export, imports := u.command(strings.Fields(line)...), u.command("kv", "import")
+		out, err := export.StdoutPipe()
+		if err := errors.Join(err, export.Start()); err != nil {
+			t.Fatal(err)
+		}
+		lines := bufio.NewReader(out)
+		_, _ = lines.Peek(1) // The export has begun, and is longer than the connection buffers.
+		ends[0]()
+		_, ends = u.servers(1, 1)
+		imports.Stdin = lines
+		said, err := imports.CombinedOutput()
+		_ = export.Wait() // The import has to notice the failure without this exit code.
+		if want := "the export has failed before its end"; err == nil || !strings.Contains(string(said), want) {
+			t.Errorf("%s: got %v and %q, want a failure and %q", line, err, said, want)
+		}
 	}
 }
 

@@ -32,6 +32,8 @@ func TestTheCheckNamesEachGapInTheProtection(t *testing.T) {
 		{separate + rules, "--strict", cli.ExitOK, "names an operator"},
 		{separate + rules, "--strict", cli.ExitOK, "names a URI"},
 		{rules, "", cli.ExitUsage, "access requires peer-ca"},
+		{separate + "backup-to: @/unmounted", "--strict", cli.ExitUsage, "every backup would fail"},
+		{separate + "backup-to: @", "--strict", cli.ExitOK, ""},
 		{"access: none", "--strict", cli.ExitOK, ""},
 	} {
 		file := clitest.WriteSettings(t, strings.ReplaceAll(usual+row.settings, "@", files))

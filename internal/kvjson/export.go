@@ -161,12 +161,12 @@ func (r *exportReader) readList(parse entryParser) error {
 // that jq has turned into a list. The value alone can't tell them apart, because a plain value may happen to be valid
 // base64.
 func (r *exportReader) listEntry(text []byte) (*api.Change, error) {
-	var has struct{ Flags, Revision, Base64, TTL any }
+	var has struct{ Flags, Revision, Base64, TTL, Progress, Incomplete any }
 	_ = json.Unmarshal(text, &has) // JSON that is not an object leaves all these fields nil.
 	switch {
 	case has.Flags != nil:
 		return r.consulEntry(text)
-	case has.Revision != nil || has.Base64 != nil || has.TTL != nil:
+	case has.Revision != nil || has.Base64 != nil || has.TTL != nil || has.Progress != nil || has.Incomplete != nil:
 		return ownEntry(text)
 	}
 	return nil, errors.New(`this entry of a list has neither Consul's "flags" nor a "revision": ` +

@@ -33,6 +33,7 @@ var exports = []struct{ name, text, want string }{
 	{"nulls of jq", `{"key":"a","value":"1","base64":null,"ttl":null}`, "a=1/-1 <nil>"},
 	{"wrapped base64", `{"key":"a","base64":"MTIz\nNA==\n"}`, "a=1234/-1 <nil>"},
 	{"a lease in quotes", `{"kvs":[{"key":"YQ==","lease":"0"},{"key":"Yg==","lease":"7"}]}`, `a=/-1 line 1: "b" has a lease`},
+	{"jq -s without keys", `[{"progress":true}]`, "<nil>"},
 	{"jq -s", `[{"key":"a","value":"5432","revision":2}]`, "a=5432/-1 <nil>"},
 	{"an ambiguous list", `[{"key":"a","value":"5432"}]`, "line 1: this entry of a list has neither"},
 	{"a second half", `{"key":"a\udce4","value":""}`, invalid + "invalid surrogate pair `\\udce4"},

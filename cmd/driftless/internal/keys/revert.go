@@ -195,7 +195,7 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		return meter.Keys(all.done.Load(), total.Load(), "put back")
 	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
-		if !r.Yes { // A script that lacks --yes must not take the preview for success.
+		if !r.Yes && len(chosen) > 0 { // A script that lacks --yes must not take the preview for success.
 			return s.Fail(cli.ExitFailed, errors.New("nothing was changed: add --yes to undo what is shown"))
 		}
 		if at := slices.IndexFunc(chosen, (*difference).isTooLarge); at >= 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 )
 
 // ConfigCommand is `driftless config`.
@@ -43,6 +45,9 @@ func (c *configCheck) Run(s cli.Streams) error {
 	found := c.review(false)
 	mistakes, doubts := c.certificates.MistakesAndDoubts()
 	warnings := slices.Concat(mistakes, found.mistakes)
+	if _, err := os.Stat(c.BackupTo); c.BackupTo != "" && !backups.IsURL(c.BackupTo) && err != nil {
+		warnings = append(warnings, fmt.Sprintf("backup-to: every backup would fail: %v; create or mount the directory", err))
+	}
 	doubts = append(doubts, found.doubts...)
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
