@@ -90,16 +90,23 @@ func (i *installation) reads(settings *tls.Config) bool {
 func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) {
 	this := releaseNamed(t, "this")
 	i := inNamespace(t, "defaults")
-	i.helmProgram = "helm"
-	install := func(more ...string) {
-		i.helm(append([]string{"install", "driftless", this.chart, "--wait", "--set=storage.size=1Gi,image.tag=" + this.version}, more...)...)
-	}
-	install()
+	i.helmProgram, i.release = "helm", this
+	i.install("--wait")
 	i.helm("test", "driftless")
 	application := i.applicationTLS("default")
+	i.checkWhoIsServed(application)
+	i.checkChanges(application)
+}
 
+// install installs the installation's release with default values, apart from those that the test cluster needs.
+func (i *installation) install(flags ...string) {
+	i.Helper()
+	i.helm(append([]string{"install", "driftless", i.release.chart, "--set=storage.size=1Gi,image.tag=" + i.release.version}, flags...)...)
+}
+
+func (i *installation) checkWhoIsServed(application *tls.Config) {
 	i.then("a pod that mounts its Secret is served", func() {
-		i.mustRunWithInput(fmt.Sprintf(applicationPod, this.version, i.namespace), "kubectl", "create", "--namespace="+i.namespace, "--filename=-")
+		i.mustRunWithInput(fmt.Sprintf(applicationPod, i.release.version, i.namespace), "kubectl", "create", "--namespace="+i.namespace, "--filename=-")
 		i.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/application", "--timeout=5m")
 		if !i.reads(application) {
 			i.Error("the application can't read its key")
@@ -140,6 +147,10 @@ func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) 
 			i.Errorf("a backup ends with %v, want a refusal for want of an operator", err)
 		}
 	})
+}
+
+func (i *installation) checkChanges(application *tls.Config) {
+	this := i.release
 	i.then("a new application, a new server and the backup job fit in without a restart", func() {
 		i.upgrade(this, "--wait", "--set=antiAffinity=preferred")
 		before := i.uids(1, 2, 3)
@@ -163,7 +174,7 @@ func TestADefaultInstallationServesOnlyClientsWithItsCertificates(t *testing.T) 
 	})
 	i.then("a new installation on the old volumes keeps the certificates, and does not start without the rules", func() {
 		i.helm("uninstall", "driftless", "--wait", "--cascade=foreground")
-		install("--wait=hookOnly")
+		i.install()
 		i.until("a server refuses to start", func() bool {
 			said, _ := runCommand("", "kubectl", "logs", "driftless-1", "--namespace="+i.namespace)
 			return strings.Contains(said, "has been protected by access rules")
