@@ -179,8 +179,10 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitUsage, errors.New("specify which keys to revert: --key, --prefix or --all"))
 	}
 	var chosen []*difference
+	differs := false
 	wants := func(d *difference) bool {
 		wanted := d.old != nil || r.Delete
+		differs = differs || wanted
 		if wanted && r.Yes {
 			chosen = append(chosen, d)
 		}
@@ -195,7 +197,7 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		return meter.Keys(all.done.Load(), total.Load(), "put back")
 	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
-		if !r.Yes && len(chosen) > 0 { // A script that lacks --yes must not take the preview for success.
+		if !r.Yes && differs { // A script that lacks --yes must not take the preview for success.
 			return s.Fail(cli.ExitFailed, errors.New("nothing was changed: add --yes to undo what is shown"))
 		}
 		if at := slices.IndexFunc(chosen, (*difference).isTooLarge); at >= 0 {
