@@ -6,7 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -94,7 +94,7 @@ func TestALocalServerIsDialledDirectlyUnlessAProxyIsConfigured(t *testing.T) {
 func TestAnHTTPSProxyGetsItsPasswordOnlyOverVerifiedTLS(t *testing.T) {
 	var asked atomic.Bool
 	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
-	proxy.Config.ErrorLog = log.New(io.Discard, "", 0)
+	proxy.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	proxy.StartTLS()
 	defer proxy.Close()
 	dial, err := dialerFor(direct, "https://user:secret@"+proxy.Listener.Addr().String(), unchanged)
