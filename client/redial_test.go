@@ -48,6 +48,32 @@ func TestOnlyASpareLinkThatHasTimedOutRedialsWithinTheBudget(t *testing.T) {
 	}
 }
 
+// Otherwise a server that freezes again and again would get more handshakes than the manual promises.
+func TestTheRedialsOfThePresentLinkLeaveLessForSpareLinks(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		present := f.serverOf(f.client("a"), "a").link()
+		redial := func(times int) (spares int) {
+			for range times {
+				present.socket.Load().hasTimedOut.Store(true)
+				if !present.takeRedial() {
+					t.Error("the present link may not dial")
+				}
+			}
+			for present.server.spareBudget.take() {
+				spares++
+			}
+			return spares
+		}
+		if got, want := redial(3), spareBurst-3; got != want {
+			t.Errorf("got %d spare links, want %d", got, want)
+		}
+		redial(1000)
+		if time.Sleep(2 * spareInterval); !present.server.spareBudget.take() {
+			t.Error("got no spare link soon after a long fault, want one")
+		}
+	})
+}
+
 func TestRefusedRedialsAfterOneTimeoutDoNotUseUpTheBudget(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		spare, _ := f.serverOf(f.client("a"), "a").newLink()

@@ -163,8 +163,13 @@ func (b *spareBudget) take() bool {
 	if time.Until(b.fullAt) > (spareBurst-1)*spareInterval {
 		return false
 	}
-	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + spareInterval)
+	b.spend()
 	return true
+}
+
+// spend counts a connection even beyond the budget. The debt is limited, so that it does not grow while a fault lasts.
+func (b *spareBudget) spend() {
+	b.fullAt = time.Now().Add(min(max(time.Until(b.fullAt), 0), spareBurst*spareInterval) + spareInterval)
 }
 
 // nextService returns a channel that is closed when a link is next found to serve, or a silent server to be running.
