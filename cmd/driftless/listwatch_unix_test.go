@@ -54,21 +54,26 @@ func TestAListWaitsForAReaderThatIsSlowerThanItsTimeout(t *testing.T) {
 	}
 }
 
+// startServerWithLongList starts a single server whose keys fill more than the buffers of a connection.
+func (u *user) startServerWithLongList() (end func()) {
+	u.Helper()
+	end = u.startSingleServer()
+	u.shell(`for key in $(seq 32); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done`)
+	return end
+}
+
 func TestAListFailsInsteadOfContinuingAtAnotherRevision(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
-	places, ends := u.servers(1, 1)
-	u.mustRun("context add one " + address(places[0]))
-	u.mustRun("cluster bootstrap " + places[0])
-	u.shell(`for key in $(seq 32); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done`)
+	end := u.startServerWithLongList()
 	list := u.command("kv", "list", "--timeout", "1m")
 	out, err := list.StdoutPipe()
 	if err := errors.Join(err, list.Start()); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = out.Read(make([]byte, 1)) // The list has begun, and is longer than the connection buffers.
-	ends[0]()
+	end()
 	u.servers(1, 1)
 	_, _ = io.Copy(io.Discard, out)
 	if got := list.Wait(); list.ProcessState.ExitCode() != cli.ExitUnknown {
@@ -80,10 +85,7 @@ func TestAnImportRefusesAnExportThatHasFailedPartway(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
-	places, ends := u.servers(1, 1)
-	u.mustRun("context add one " + address(places[0]))
-	u.mustRun("cluster bootstrap " + places[0])
-	u.shell(`for key in $(seq 32); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done`)
+	end := u.startServerWithLongList()
 	for _, line := range []string{"kv export --timeout 1m", "kv list --json --timeout 1m"} {
 		export, imports := u.command(strings.Fields(line)...), u.command("kv", "import")
 		out, err := export.StdoutPipe()
@@ -92,8 +94,9 @@ func TestAnImportRefusesAnExportThatHasFailedPartway(t *testing.T) {
 		}
 		lines := bufio.NewReader(out)
 		_, _ = lines.Peek(1) // The export has begun, and is longer than the connection buffers.
-		ends[0]()
-		_, ends = u.servers(1, 1)
+		end()
+		_, ends := u.servers(1, 1)
+		end = ends[0]
 		imports.Stdin = lines
 		said, err := imports.CombinedOutput()
 		_ = export.Wait() // The import has to notice the failure without this exit code.

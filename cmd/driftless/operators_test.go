@@ -43,11 +43,12 @@ func (u *user) awaitListener(address string) {
 }
 
 // startSingleServer starts a cluster of one server, and makes it the current context.
-func (u *user) startSingleServer() {
+func (u *user) startSingleServer() (end func()) {
 	u.Helper()
-	places, _ := u.servers(1, 1)
+	places, ends := u.servers(1, 1)
 	u.mustRun("context add one " + address(places[0]))
 	u.mustRun("cluster bootstrap " + places[0])
+	return ends[0]
 }
 
 func (u *user) disk(id int) string { return filepath.Join(u.home, fmt.Sprint(id)) }
