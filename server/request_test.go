@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -285,6 +286,8 @@ func TestTheSpansOfACommandFollowEachOther(t *testing.T) {
 		s.Sleep(2 * time.Millisecond)
 		s.acknowledge(2)
 		command.becomes("ok", s.machine.delay)
+		// The caller's goroutine reports the reply, so that span may reach the tracer before those of the main loop.
+		slices.SortStableFunc(s.spans, func(a, b Span) int { return a.Begin.Compare(b.Begin) })
 		s.Equal("spans", describeSpans(s.spans, start), []string{"append 0s-0s", "fsync 0s-1ms", "quorum 0s-3ms", "apply 3ms-7ms", "reply 7ms-7ms"})
 		f := s.currentMetrics()
 		s.Equal("the exemplar", f.Followed, Exemplar{sampledTrace, 3 * time.Millisecond, start.Add(3 * time.Millisecond)})

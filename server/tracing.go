@@ -16,7 +16,8 @@ type Tracer interface {
 	// command is not to be traced.
 	Sampled(context.Context) Trace
 	// Ended receives a span that has ended, and may keep it. It should return quickly and must not wait for the server,
-	// because commands and reads may be blocked while it runs. A server that is under load may drop spans.
+	// because commands and reads may be blocked while it runs. Spans may arrive in any order, and a server that is under
+	// load may drop some.
 	Ended(*Span)
 }
 
