@@ -77,11 +77,14 @@ func TestALongQueryRunsAtOneServerUntilItEnds(t *testing.T) {
 }
 
 func TestAQueryBehindALongOneIsAnsweredElsewhereAndRunsOnce(t *testing.T) {
+	// docs/reference/limits.md gives the time until the handover, and docs/program/failover.md the two times after it.
+	const handover, failover, backoff = 10 * time.Second, 5 * time.Second, 10 * time.Second
 	withReporters(t, false, func(c *fixtures.Cluster, reports *atomic.Int32) {
 		through := c.NewClient()
 		expect.Success(c, expect.ErrOf(through.Apply(c.Ctx, nil)))
 		long := fixtures.InBackground(func() error { return expect.ErrOf(through.Query(c.Ctx, []byte("1m"), client.Linearizable)) })
-		expect.Success(c, expect.ErrOf(through.Query(fixtures.WithTimeout(c, 15*time.Second), []byte("1s"), client.Linearizable)))
+		inTime := fixtures.WithTimeout(c, handover+failover+backoff+time.Second)
+		expect.Success(c, expect.ErrOf(through.Query(inTime, []byte("1s"), client.Linearizable)))
 		expect.Success(c, <-long)
 		if time.Sleep(time.Second); reports.Load() != 2 {
 			c.Errorf("got %d runs, want 2", reports.Load())
