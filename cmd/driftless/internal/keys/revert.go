@@ -164,7 +164,7 @@ type revertCommand struct {
 	diffCommand `embed:""`
 	All         bool `xor:"keys" help:"Revert all keys."`
 	Delete      bool `help:"Also delete the keys that were added since the backup."`
-	Yes         bool `help:"Apply the changes. Without this flag, the command only previews them and exits with code 1."`
+	Yes         bool `help:"Apply the changes. Without this flag, the command only previews them, and exits with code 1 if there are any."`
 }
 
 // Help returns the long description for `driftless kv revert --help`.
