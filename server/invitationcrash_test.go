@@ -86,7 +86,7 @@ func TestAPairIsCreatedByCallingAgainAfterAPowerCutBeforeAnyDiskOperation(t *tes
 				if members := pair[0].status().Members; err != nil && len(members) < 2 {
 					v.Fatalf("got %v with the members %v, want success", err, members)
 				}
-				leader := v.inviteAtAny(pair, pair[1])
+				leader := v.inviteAtAny(pair[:1], pair[1])
 				_, err = leader.Propose(v.within(time.Minute), []byte("add"))
 				v.succeed(err)
 				pair[0].wantVoter(2)
