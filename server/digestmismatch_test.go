@@ -136,7 +136,7 @@ func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
 			s.comparison.receiveDigest(step.digest)
 			s.stop()
 			found, err := b.settings.ReadForRecovery(new(fixtures.Letters), nil)
-			if err != nil || (found.Warning != nil) != step.warns {
+			if err != nil || errors.Is(found.Warning, errNoSnapshot) == step.warns {
 				t.Errorf("after %+v: %+v, %v", step.digest, found, err)
 			}
 			s.restart()

@@ -129,6 +129,7 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	if err := checkKind(hosted.Kind, directory); err != nil {
 		return nil, err
 	}
+	lacksInitialState := false
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:
@@ -172,9 +173,13 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 		if known := recorded.CommittedAtPeers(); s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster && known > s.Last {
 			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
 		}
+		lacksInitialState = stored.Snapshot.Index == 0 && hosted.Kind != hosting.Store
 	}
 	if marked, _ := directory.Read(datadir.Removed); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
 		s.Warning = errors.New("its server was removed from the cluster, or replaced")
+	}
+	if s.Warning == nil && lacksInitialState {
+		s.Warning = errNoSnapshot
 	}
 	if to.ClusterVersion > protocol.NewestFeatureLevel {
 		return nil, fmt.Errorf("server: feature level %d is enabled in %s, and this program supports up "+
@@ -183,6 +188,9 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	}
 	return s, nil
 }
+
+// errNoSnapshot is the warning about a log of 0.14.0 or earlier, which does not contain the state that it assumes.
+var errNoSnapshot = errors.New("it has no snapshot, so any data that the state machine held before its first command is missing")
 
 // recordedWarning returns a warning if the directory records that peers have found it to be an old copy, or to have
 // different data. Otherwise it returns nil.

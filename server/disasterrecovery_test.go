@@ -89,6 +89,9 @@ func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
 		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, AppliedTerm: 1, Applied: 1, TornBytes: 4}},
 	} {
 		c.want.Identity = identityOfServer1
+		if c.want.Snapshot == 0 {
+			c.want.Warning = errNoSnapshot
+		}
 		if found, state, err := c.store.readForRecovery(); err != nil || *found != c.want || state != c.state {
 			t.Errorf("%q, %+v, %v; want %q, %+v", state, found, err, c.state, c.want)
 		}
@@ -119,7 +122,7 @@ func TestRecoveryInfersCommittedEntriesFromConfigurations(t *testing.T) {
 
 func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 	const behind = `"peers":[{"index":3},{"index":1}]`
-	member := buildStore(t, membersOf("vvv")).letters("ab")
+	member := buildStore(t, membersOf("vvv")).letters("ab").snapshot(1)
 	removed := buildStore(t, new(raft.Configuration)).letters("ab")
 	for _, c := range []struct {
 		store   *storeBuilder
@@ -128,6 +131,7 @@ func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 		want    string
 	}{
 		{member, `{"cluster":7,"peers":[{"index":2}]}`, nil, "<nil>"},
+		{buildStore(t, membersOf("vvv")).letters("ab"), `{"cluster":7}`, nil, errNoSnapshot.Error()},
 		{member, `{"cluster":8,` + behind + `}`, nil, "<nil>"},
 		{member, `{"cluster":7,"committed":2}`, nil, "<nil>"},
 		{member, `{"cluster":7,"committed":3}`, nil, "its log has lost its end: history.json says that it had the committed entry 3, and it ends at 2"},

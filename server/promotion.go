@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"math/bits"
 	"time"
 
@@ -39,6 +40,20 @@ func (p *peerState) hasLoaded(electedAt raft.Index, now time.Time, electionTimeo
 	return p.digested >= max(p.awaited, electedAt, 1) && !mayStop
 }
 
+// HasLoaded implements [hosting.Server].
+func (s ownedServer) HasLoaded(ctx context.Context, member raft.Member) bool {
+	hasLoaded := false
+	err := s.inLoop(ctx, func(m *mainLoop) { hasLoaded = m.hasLoaded(member) })
+	return err == nil && hasLoaded
+}
+
+func (m *mainLoop) hasLoaded(member raft.Member) bool {
+	if member == m.driver.Node().Self() {
+		return m.state.Applied > 0
+	}
+	return m.comparison.stateOf(member).hasLoaded(m.leaders.lastAtElection, m.now, m.config.ElectionTimeout)
+}
+
 // promotesTooEarly reports whether this server leads, and a configuration would risk the quorum by giving a vote to a
 // learner that has not loaded the state. A cluster whose feature level has no digests has no proof to wait for.
 func (m *mainLoop) promotesTooEarly(next *raft.Configuration) bool {
@@ -52,7 +67,7 @@ func (m *mainLoop) promotesTooEarly(next *raft.Configuration) bool {
 	}
 	for slot, member := range next.Members {
 		isPromoted := next.Voters>>slot&1 == 1 && current.Find(member)&current.Learners != 0
-		if isPromoted && !m.comparison.stateOf(member).hasLoaded(m.leaders.lastAtElection, m.now, m.config.ElectionTimeout) {
+		if isPromoted && !m.hasLoaded(member) {
 			return true
 		}
 	}

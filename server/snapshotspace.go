@@ -148,3 +148,9 @@ func (s *snapshotTask) postponeForSpace(b compaction.Budget) {
 	}
 	s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", free, s.neededBytes))
 }
+
+// A writerFunc is a function that serves as an [io.Writer].
+type writerFunc func([]byte) (int, error)
+
+// Write implements [io.Writer].
+func (w writerFunc) Write(b []byte) (int, error) { return w(b) }

@@ -162,8 +162,8 @@ func restoreAsOperator(
 		return io.NopCloser(bytes.NewReader(fixtures.BackupWithKeys("a"))), nil
 	})
 	expect.Success(c, err)
-	session.Created = created
-	return session.Restore(ctx, backup, operator.RestoreRequest{Servers: servers, Progress: progress})
+	session.Created, session.Progress = created, progress
+	return session.Restore(ctx, backup, servers)
 }
 
 func TestARestoreAnnouncesTheClusterThatItHasCreated(t *testing.T) {

@@ -20,11 +20,14 @@ type Restore struct {
 func (r Restore) next(seen Observations) Step {
 	seen.Servers = slices.Clone(seen.Servers)
 	for i := range seen.Servers {
-		// Term 1 comes from the backup, and is not a sign of an election.
-		if s := &seen.Servers[i]; s.Status.GetTerm() == 1 {
-			s.Status = proto.CloneOf(s.Status)
-			s.Status.Term = 0
+		status := proto.CloneOf(seen.Servers[i].Status)
+		if status.GetTerm() == 1 { // Term 1 comes from the backup, and is not a sign of an election.
+			status.Term = 0
 		}
+		if status.GetInitialState() != nil { // The backup replaces the state of every server.
+			status.InitialState.Reset()
+		}
+		seen.Servers[i].Status = status
 	}
 	step := CreateOnce{Name: "restore " + r.Backup.ID(), Fresh: r.Fresh}.next(seen)
 	first := uint64(r.Backup.FirstIndex(r.medianTime(seen)))

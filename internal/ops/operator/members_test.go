@@ -34,7 +34,7 @@ func TestAJoinThatLeavesALearnerIsPartlyDone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := errors.As(joinError("a:1", refusal.Err()), new(PartialError)); got != want {
+		if got := errors.As(joinError("a:1", refusal.Err(), ""), new(PartialError)); got != want {
 			t.Errorf("%s: partly done is %t", reason, got)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/meter"
 )
 
 // A Target says which cluster an operator means, and how to reach it.
@@ -43,6 +44,8 @@ type Session struct {
 	Steps *StepTimeout
 	// Warn receives messages that the operator should see although the procedure continues.
 	Warn func(text string)
+	// Progress is told how far a procedure is. It may be called from another goroutine.
+	Progress func(meter.Step)
 	// Created is called as soon as all servers of a new cluster are bootstrapped.
 	Created func(ctx context.Context, cluster uint64)
 }
@@ -62,6 +65,12 @@ func (s *Session) Close() { _ = s.Client.Close() }
 func (s *Session) warnf(format string, arguments ...any) {
 	if s.Warn != nil {
 		s.Warn(fmt.Sprintf(format, arguments...))
+	}
+}
+
+func (s *Session) report(step meter.Step) {
+	if s.Progress != nil {
+		s.Progress(step)
 	}
 }
 

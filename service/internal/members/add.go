@@ -16,7 +16,8 @@ import (
 )
 
 // Add implements [api.ClusterServer]. It adds a server as a learner and, if the request asks for a voter, promotes the
-// learner once it has caught up. It waits until these changes are committed. Only the leader serves the request.
+// learner once it has caught up. It waits until these changes are committed, and a voter has loaded the state. Only the
+// leader serves the request.
 //
 // An earlier incarnation with the same ID is replaced, but only if it has stopped responding.
 func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse, error) {
@@ -64,6 +65,9 @@ func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 	// The server has become a member, perhaps through an earlier attempt of the same request.
 	if err != nil && added {
 		err = markBegun(err)
+	}
+	if err == nil && r.GetVoter() {
+		err = c.awaitLoaded(ctx, newMember)
 	}
 	if err != nil {
 		return nil, err

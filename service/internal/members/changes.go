@@ -45,18 +45,46 @@ const voterTimeout = time.Second
 // after each step, until it returns the members unchanged.
 type memberChange func(now []server.MemberStatus) ([]server.MemberStatus, error)
 
-// Promote implements [api.ClusterServer]. It makes a learner a voter, and waits until the learner has caught up and the
-// change is committed. Only the leader serves the request.
+// Promote implements [api.ClusterServer]. It makes a learner a voter, and waits until the change is committed and the
+// server has loaded the state. Only the leader serves the request.
 func (c *Manager) Promote(ctx context.Context, r *api.PromoteRequest) (*api.PromoteResponse, error) {
+	var promoted raft.Member
 	_, err := c.changeMembers(ctx, func(now []server.MemberStatus) ([]server.MemberStatus, error) {
 		at := slices.IndexFunc(now, func(m server.MemberStatus) bool { return m.ID == raft.ID(r.GetId()) })
 		if at < 0 {
 			return nil, apierror.New(protocol.NoSuchMember, fmt.Sprintf("the cluster has no server %d", r.GetId()))
 		}
-		now[at].Voter = true
+		now[at].Voter, promoted = true, now[at].Member
 		return now, nil
 	})
+	if err == nil {
+		err = c.awaitLoaded(ctx, promoted)
+	}
 	return &api.PromoteResponse{}, err
+}
+
+// awaitLoaded waits until a new voter has loaded the cluster's state. A third or a fifth voter gets its vote before that,
+// but a caller that replaces one server after another must not go on until the server can be relied on.
+func (c *Manager) awaitLoaded(ctx context.Context, voter raft.Member) error {
+	heardAt := time.Now()
+	_, err := poll.Status(ctx, c.server, func(status *server.Status) (bool, error) {
+		switch {
+		case c.config.Owned.HasLoaded(ctx, voter):
+			return true, nil
+		case status.Role != raft.Leader:
+			return false, apierror.NotLeader(status)
+		case slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.Member == voter && m.Heard }):
+			heardAt = time.Now()
+		case time.Since(heardAt) >= learnerTimeout:
+			return false, apierror.New(protocol.NotCaughtUp,
+				fmt.Sprintf("server %d has its vote, but has gone silent before it has loaded the state: see its log", voter.ID))
+		}
+		return false, nil
+	})
+	if err != nil {
+		return markBegun(err)
+	}
+	return nil
 }
 
 // Remove implements [api.ClusterServer]. It removes a member, and waits until the change is committed. It also succeeds

@@ -30,6 +30,7 @@ func (b *bootstrapCommand) Run(s cli.Streams) error {
 	b.NamedServers = b.Servers // These servers replace the context's servers.
 	b.TimeoutPerStep = true    // The wait for the dials of peers may be longer than the timeout.
 	b.WaitForServers = b.Once != ""
+	b.ShowSteps("checking that no running cluster uses these servers")
 	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (done *operator.MembershipResult, err error) {
 		if b.Once != "" {
 			done, err = o.BootstrapOnce(ctx, b.Once, b.Servers)

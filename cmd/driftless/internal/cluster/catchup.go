@@ -16,19 +16,16 @@ func followCatchUp(t *connect.Flags, id uint32) {
 	t.Progress = func(cluster *clusterview.Status) meter.Step { return catchUpOf(cluster, id) }
 }
 
-// catchUpOf says how much of the leader's data a member has. For a snapshot it gives only the size, because a server's
-// status does not report how much of the snapshot has arrived.
+// catchUpOf says how much of the leader's data a member has.
 func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 	at := slices.IndexFunc(cluster.Servers, func(s clusterview.Server) bool { return s.ID == id && s.Answer != nil })
 	if at < 0 {
 		return meter.Step{Text: fmt.Sprintf("waiting for the leader to add server %d", id)}
 	}
-	if cluster.Servers[at].Lag != "" {
-		text := fmt.Sprintf("server %d is receiving a snapshot", id)
-		if size := cluster.StoredBytes >> 20; size > 0 {
-			text += fmt.Sprintf(" of about %d MiB", size)
-		}
-		return meter.Step{Text: text}
+	if own := cluster.Servers[at].Answer; own.GetApplied()+1 < own.GetFirst() {
+		return meter.Step{Text: fmt.Sprintf("server %d is loading a snapshot", id)}
+	} else if cluster.Servers[at].Lag != "" {
+		return meter.Bytes(own.GetSnapshotBytes(), cluster.StoredBytes, fmt.Sprint("of a snapshot received by server ", id))
 	}
 	done := cluster.Servers[at].Last
 	total := max(done, cluster.Newest.GetLast())

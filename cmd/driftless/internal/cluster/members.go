@@ -12,11 +12,12 @@ import (
 type addCommand struct {
 	Server        operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"An unused member ID and the client address of the empty server."`
 	Learner       bool            `help:"Add the server as a learner (a non-voting member)."`
-	connect.Flags `embed:""`
+	connect.Flags `embed:"" set:"timeout=Time to wait while no snapshot is being sent or loaded"`
 }
 
 // Run adds a member.
 func (a *addCommand) Run(s cli.Streams) error {
+	a.TimeoutPerStep = true
 	followCatchUp(&a.Flags, a.Server.ID)
 	return runProcedure(s, &a.Flags, func(ctx context.Context, o *operator.Session) (*operator.MembershipResult, error) {
 		return o.Add(ctx, a.Server, a.Learner)
@@ -25,11 +26,12 @@ func (a *addCommand) Run(s cli.Streams) error {
 
 type replaceCommand struct {
 	Server        operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"ID of the member to replace, and the client address of the empty server."`
-	connect.Flags `embed:""`
+	connect.Flags `embed:"" set:"timeout=Time to wait while no snapshot is being sent or loaded"`
 }
 
 // Run replaces a member by a new incarnation with the same ID.
 func (r *replaceCommand) Run(s cli.Streams) error {
+	r.TimeoutPerStep = true
 	followCatchUp(&r.Flags, r.Server.ID)
 	return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.MembershipResult, error) {
 		return o.Replace(ctx, r.Server)

@@ -89,9 +89,9 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitRefused, err)
 	}
 	if len(r.empty) > 0 {
-		request := prepareRestore(&r.Flags, r.empty)
+		prepareRestore(&r.Flags, r.empty)
 		return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.RecoverResult, error) {
-			return o.Recover(ctx, left, request)
+			return o.Recover(ctx, left, r.empty)
 		})
 	}
 	if r.Backup != "" {

@@ -3,12 +3,9 @@ package cluster
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
-	"github.com/driftless-raft/driftless/internal/meter"
-	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
@@ -36,19 +33,15 @@ func (r *restoreCommand) Validate() error {
 // Run restores a backup.
 func (r *restoreCommand) Run(s cli.Streams) error {
 	return r.WithBackup(s, r.File, func(backup *operator.Backup) error {
-		request := prepareRestore(&r.Flags, r.Servers)
+		prepareRestore(&r.Flags, r.Servers)
 		return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.RestoreResult, error) {
-			return o.Restore(ctx, backup, request)
+			return o.Restore(ctx, backup, r.Servers)
 		})
 	})
 }
 
-// prepareRestore directs a command to the servers of a restore. It returns a request whose progress the command will
-// show.
-func prepareRestore(t *connect.Flags, servers []operator.Server) operator.RestoreRequest {
-	var latest atomic.Pointer[meter.Step]
-	latest.Store(&meter.Step{Text: "checking the servers"})
+// prepareRestore directs a command to the servers of a restore.
+func prepareRestore(t *connect.Flags, servers []operator.Server) {
 	t.NamedServers, t.TimeoutPerStep, t.LeavesContext = servers, true, true
-	t.Progress = func(*clusterview.Status) meter.Step { return *latest.Load() }
-	return operator.RestoreRequest{Servers: servers, Progress: func(step meter.Step) { latest.Store(&step) }}
+	t.ShowSteps("checking the servers")
 }

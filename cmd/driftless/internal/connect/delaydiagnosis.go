@@ -137,10 +137,7 @@ func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
 func (t *Flags) delayNotice(cause string) string {
 	// The command is about to create the cluster, so its absence is no problem.
 	if cause == causeNoCluster && len(t.NamedServers) > 0 {
-		cause = "checking that no running cluster uses these servers"
-		if t.Progress != nil {
-			cause = ""
-		}
+		cause = ""
 	}
 	if cause != "" || t.Paged || t.Progress != nil {
 		return cause

@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
@@ -33,8 +34,9 @@ type Flags struct {
 	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (default: ${default})."`
 	JSON    bool          `help:"Print JSON, one object per line."`
 
-	Needs `kong:"-"`
-	steps *operator.StepTimeout // cancels the command when a step times out
+	Needs  `kong:"-"`
+	steps  *operator.StepTimeout // cancels the command when a step times out
+	report func(meter.Step)      // is told the steps of a procedure, unless it is nil
 }
 
 // Needs are options that a command sets itself before it connects, as opposed to the flags that the user gives.
@@ -52,6 +54,14 @@ type Needs struct {
 	// Interrupted is cancelled by Ctrl-C. A command that connects twice sets it, so that no signal is lost between the
 	// connections.
 	Interrupted context.Context
+}
+
+// ShowSteps makes the command show the progress that its procedure reports, and the text first until then.
+func (t *Flags) ShowSteps(first string) {
+	var latest atomic.Pointer[meter.Step]
+	latest.Store(&meter.Step{Text: first})
+	t.report = func(step meter.Step) { latest.Store(&step) }
+	t.Progress = func(*clusterview.Status) meter.Step { return *latest.Load() }
 }
 
 // withTimeout applies --timeout to a context.
@@ -183,7 +193,7 @@ func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Se
 			return err
 		}
 		return do(ctx, &operator.Session{
-			Target: target, Client: c, Previous: t.previous(), Steps: t.steps,
+			Target: target, Client: c, Previous: t.previous(), Steps: t.steps, Progress: t.report,
 			Warn: func(text string) { fmt.Fprintln(s.Err, "driftless: "+text) },
 			Created: func(ctx context.Context, cluster uint64) {
 				t.PinCreatedCluster(ctx, c, cluster)
