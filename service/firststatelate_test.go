@@ -152,12 +152,12 @@ func TestTheFounderGetsTheStateBackIfItsDatabaseWasEmptied(t *testing.T) {
 
 func TestAMemberIsReadyOnlyOnceItHasLoadedTheStateHoweverLongThatTakes(t *testing.T) {
 	withLedgerFiles(t, differentHeads, equalRows, func(l *ledgerFiles) {
-		l.files[3].readTime = time.Minute
+		l.files[3].readTime = 20 * time.Second
 		l.Start()
 		l.bootstrap(1, 2, 3)
 		expect.Success(l, l.write(" new"))
-		expect.Outcome(l.T, l.Services[3].Ready(fixtures.WithTimeout(l.Cluster, 4*time.Minute)), "", "has not loaded the cluster's state")
-		expect.Success(l, l.Services[3].Ready(fixtures.WithTimeout(l.Cluster, 4*time.Minute)))
+		expect.Outcome(l.T, l.Services[3].Ready(fixtures.WithTimeout(l.Cluster, 90*time.Second)), "", "has not loaded the cluster's state")
+		expect.Success(l, l.Services[3].Ready(fixtures.WithTimeout(l.Cluster, 90*time.Second)))
 		if got := headOf(l.files[3]); got != "a" {
 			l.Errorf("got the state with the head %q, want the founder's", got)
 		}

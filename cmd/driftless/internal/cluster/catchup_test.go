@@ -14,7 +14,7 @@ func TestTheProgressOfANewMemberNamesItsPhase(t *testing.T) {
 	}
 	for want, answer := range map[string]*api.StatusResponse{
 		"waiting for the leader to add server 2":          nil,
-		"server 2 is receiving a snapshot of about 5 MiB": {Cluster: 7, Id: 2, Role: "follower"},
+		"0 of 5 MiB of a snapshot received by server 2": {Cluster: 7, Id: 2, Role: "follower"},
 		"server 2 has 110 of 120 entries":                 {Cluster: 7, Id: 2, Role: "follower", Last: 110},
 	} {
 		now, err := clusterview.Replies{{Address: "a", Given: true, Answer: leader}, {Address: "b", Answer: answer}}.Status()

@@ -198,7 +198,7 @@ func (f *fault) repairInTurn(faulty []faultyMachine, demandService func()) {
 	f.AllowFailures(0)
 }
 
-// runCreationHardships injects hardships into a cluster that is being created. The initial state is chosen and transferred within
+// runCreationHardships injects hardships into a cluster that is being created. The initial state is transferred within
 // milliseconds, so the hardships are triggered by the first election and by disk writes instead of a timer.
 func (f *fault) runCreationHardships() {
 	for !f.HasLeader() { // If no leader is ever elected, the creation command fails the run.
@@ -224,7 +224,7 @@ func (f *fault) runCreationHardships() {
 
 // awaitDiskStep waits, for a limited time, until a working server is between two disk writes, often while it is storing a snapshot.
 func (f *fault) awaitDiskStep() {
-	const limit = 6 * time.Second // The limit is long because a new leader waits a while for an absent member's state.
+	const limit = 6 * time.Second
 	working := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	if len(working) == 0 {
 		return

@@ -107,8 +107,10 @@ func (f *fault) checkRecovery(m *world.Machine) {
 	if !f.Model.ContainsApplied(uint64(stored.Snapshot.Index), entries, min(found.Report.Committed, found.Report.Read)) {
 		f.Fail(result.ReportsTrue, "a recovery calls entries of %s committed that are not: %+v", m.Name, *found.Report)
 	}
-	if stored.Snapshot.Index == 0 && f.Plan.Cluster.ExistingData != plan.NoCopies {
-		f.Exempt(result.RecoveredBeforeSnapshot)
+	if stored.Snapshot.Index == 0 && f.Plan.Cluster.Machine != plan.Store {
+		if len(entries) > 0 || found.Report.Damage == "" {
+			f.Fail(result.ReportsTrue, "%s lacks the founder's snapshot, and has entries or no warning: %+v", m.Name, *found.Report)
+		}
 		return
 	}
 	f.Model.CheckRecovery(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)

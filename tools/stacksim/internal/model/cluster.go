@@ -23,7 +23,6 @@ type cluster struct {
 	events           []Event
 	release, version uint32
 	hasOldSessions   bool
-	hasCommand       bool   // A server has applied an entry of kind raft.Command, which may be an internal command.
 	loaded           uint64 // loaded is the highest revision that any server has loaded from a snapshot or database.
 	expiryTracker
 	membership
@@ -39,8 +38,6 @@ type step struct {
 	// server must have the same checksums after this entry.
 	first  string
 	hidden InternalState
-	// isSkipped says that a snapshot of the initial state covers the entry, and that no server has applied the entry yet.
-	isSkipped bool
 }
 
 // A Replica describes the replicated state of one server, for comparison with the model.
@@ -93,28 +90,18 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	if len(c.steps) == 0 {
 		c.restore(r.Index)
 	}
-	c.skipTo(r.Index)
+	// A founder stores the keys with which the cluster begins as a snapshot of entry 1, which no server applies.
+	if c.origin.Kind == Empty && c.last().index == 0 && r.Index == 1 {
+		c.begin(1, c.machine.store)
+		c.last().term = snapshotTerm
+	}
 	s := c.step(r.Index)
 	if s == nil {
 		m.reporter.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
 		return
 	}
-	if s.isSkipped { // No server has applied the entry, so only the snapshot reveals its term.
-		s.term = max(s.term, snapshotTerm)
-	}
 	c.loaded = max(c.loaded, s.store.Revision)
 	c.compare(r, s, "loading")
-}
-
-// skipTo adds placeholders for the entries up to index, if the cluster began empty and has not applied a command yet. A server may
-// load a snapshot of entries that the model has not seen, because a leader takes a snapshot of the initial state before any server
-// applies an entry. Such a snapshot covers no commands, so it must contain exactly the keys with which the cluster began.
-func (c *cluster) skipTo(index uint64) {
-	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
-		skipped := &step{entry: entry{index: c.last().index + 1}, isSkipped: true}
-		skipped.store, skipped.at, skipped.served = c.machine.store, c.reporter.Now(), c.HealthyTime
-		c.steps = append(c.steps, skipped)
-	}
 }
 
 // restore sets the initial state of a cluster that was restored from a backup, and checks that the cluster's revisions continue
@@ -151,11 +138,7 @@ func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	if r.Index == c.last().index {
 		c.advance(r, m.settings.decodeEntry(e))
 	}
-	c.hasCommand = c.hasCommand || e.Kind == raft.Command
 	s := c.step(r.Index + 1)
-	if s.isSkipped && e.Kind != raft.Command {
-		s.entry, s.isSkipped = m.settings.decodeEntry(e), false
-	}
 	if s.term != uint64(e.Term) || s.sum != checksumOf(e) {
 		m.reporter.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
 			s.index, m.settings.decodeEntry(e).command, e.Term, r.Name, s.command, s.term, s.first)
@@ -240,7 +223,7 @@ func (c *cluster) compare(r *Replica, s *step, doing string) {
 func (m *Model) ContainsApplied(snapshot uint64, log []raft.Entry, upTo uint64) bool {
 	for index := snapshot + 1; index <= upTo && m.present().step(index) != nil; index++ {
 		at, s := int(index-snapshot-1), m.present().step(index)
-		if at >= len(log) || !s.isSkipped && (uint64(log[at].Term) != s.term || checksumOf(&log[at]) != s.sum) {
+		if at >= len(log) || uint64(log[at].Term) != s.term || checksumOf(&log[at]) != s.sum {
 			return false
 		}
 	}

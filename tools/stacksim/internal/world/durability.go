@@ -18,8 +18,6 @@ type promises struct {
 	term         raft.Term
 	vote         raft.Member
 	acknowledged raft.Index
-	// needsNoInitialData says that the server has logged a message after which the application may stop loading its data.
-	needsNoInitialData bool
 }
 
 // note records the vote or the acknowledgement in a message that the server is about to send.

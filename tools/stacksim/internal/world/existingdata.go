@@ -1,10 +1,8 @@
 package world
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -33,11 +31,10 @@ func (m *Machine) existingData() *kv.Store {
 	return dataWith(row)
 }
 
-// dataAtStart returns the data that the application loads into an in-memory state machine at startup. The manual allows this data
-// to change once the server has logged that it has saved its first state or loaded a snapshot, so some plans then load
-// different data. The snapshot must also be durable.
+// dataAtStart returns the data that the application loads into an in-memory state machine at startup. That data no longer matters
+// once the server has stored a snapshot, so some plans then load different data.
 func (m *Machine) dataAtStart() *kv.Store {
-	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.needsNoInitialData && m.promised.snapshot > 0 {
+	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.snapshot > 0 {
 		return dataWith("later")
 	}
 	return m.existingData()
@@ -53,8 +50,6 @@ func dataWith(row string) *kv.Store {
 // Members that join later or lose their disk start empty.
 func (w *World) CopyExistingData() {
 	w.Model.SetInitialState(PageOf(w.Machines[0].existingData().View()))
-	w.isCopyUndecided = w.Plan.Cluster.ExistingData == plan.UnequalCopies
-	w.copiedFor = w.Model.Generation()
 	for i, m := range w.Machines[:w.Plan.Cluster.Servers] {
 		if i > 0 && w.Plan.Cluster.ExistingData == plan.OneCopy {
 			break
@@ -75,52 +70,7 @@ func copyIn(keys model.Page) string {
 	return keys.Items[at].Value
 }
 
-// noteStateInUse is called when a server applies an entry, loads a snapshot or becomes ready. If the members began with unequal
-// copies of the existing data, the cluster may choose any member's copy. The first call therefore makes the calling server's copy
-// the model's initial state, which all other servers must then match.
-func (p *Process) noteStateInUse() {
-	w := p.machine.world
-	if !w.isCopyUndecided || w.Model.Generation() != w.copiedFor {
-		return
-	}
-	w.isCopyUndecided = false
-	held := copyIn(*p.StateMachine.Keys(true))
-	for _, m := range w.Machines {
-		keys := PageOf(m.existingData().View())
-		if copyIn(keys) == held {
-			w.Model.SetInitialState(keys)
-		}
-	}
-}
-
-// noteLink looks in a log line for the message that this server has connected to a peer, and then sets that peer's metPeerAt. Only
-// the server that dials describes its own data, so only the peer can find out that their copies of the existing data differ.
-func (p *Process) noteLink(line []byte) {
-	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
-	if !isLink {
-		return
-	}
-	w := p.machine.world
-	for _, m := range w.Machines {
-		if m.metPeerAt == 0 && bytes.HasPrefix(peer, fmt.Appendf(nil, "%d ", m.ID)) {
-			m.metPeerAt = w.Now()
-		}
-	}
-}
-
-// ShowsUncomparedCopy reports whether a stale read without a staleness bound returned the existing data of a member that no peer
-// had contacted when the read began. Such a member can't know that the other members have different data, so the read is allowed.
-func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
-	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
-		return false
-	}
-	return slices.ContainsFunc(w.Machines, func(m *Machine) bool {
-		isUninformed := m.metPeerAt == 0 || m.metPeerAt >= r.Began
-		return isUninformed && r.Page.Revision == 1 && copyIn(r.Page) == copyIn(PageOf(m.existingData().View()))
-	})
-}
-
-// ready calls Service.Ready, and then checks that the server has the copy of the existing data that the cluster has chosen, because
+// ready calls Service.Ready, and then checks that the server has the copy of the existing data with which the cluster began, because
 // an application may read its state machine directly as soon as Ready returns.
 func (p *Process) ready(ctx context.Context) error {
 	err := p.Service.Ready(ctx)
@@ -129,10 +79,6 @@ func (p *Process) ready(ctx context.Context) error {
 		return err
 	}
 	held := copyIn(*p.StateMachine.Keys(true))
-	if held == "" { // A server that joined empty has no copy yet, which is not an error.
-		return nil
-	}
-	p.noteStateInUse()
 	w.Evaluate(result.ReplicasEqual)
 	chosen := copyIn(w.Model.CurrentState().Read(model.Range{}))
 	if held != chosen {

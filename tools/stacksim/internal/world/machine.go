@@ -76,7 +76,6 @@ type Machine struct {
 	settings         environment.FileSystem // settings is the file system of the access rules, or nil if there are none.
 	disk             int                    // disk identifies the disk, and changes with each wipe.
 	promised         promises
-	metPeerAt        time.Duration // metPeerAt is when a peer first connected to the current process, or 0.
 	holds            int
 	powerCuts        int
 	diskFaults       int

@@ -81,8 +81,6 @@ type World struct {
 	authority            *certificate.Authority // authority is the CA, or nil if the plan uses no certificates.
 	mustClose            []*memnet.Process
 	wipes                int  // wipes counts the disk wipes, and provides the new Machine.disk of a wiped disk.
-	isCopyUndecided      bool // It is not yet known which member's existing data becomes the initial state.
-	copiedFor            int  // copiedFor is the Model.Generation at the last call of CopyExistingData.
 	ending               bool // ending is set once the final shutdown has begun.
 }
 
