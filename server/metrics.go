@@ -78,7 +78,7 @@ type Tally struct {
 	//   - Abandoned: the caller gave up before the command was proposed.
 	//   - Superseded: another leader's entry was committed in the command's place.
 	Committed, Refused, Unknown, Abandoned, Superseded uint64
-	// SnapshotsTaken counts the snapshots that this server has taken, apart from that of the initial state.
+	// SnapshotsTaken counts the snapshots that this server has taken, apart from a founder's first.
 	// SnapshotsSent counts those that it has sent completely to a peer, and SnapshotsInstalled those that it has
 	// received from a leader and loaded.
 	SnapshotsTaken, SnapshotsSent, SnapshotsInstalled uint64

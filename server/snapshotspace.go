@@ -1,17 +1,12 @@
 package server
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 )
 
@@ -48,69 +43,26 @@ func (s *snapshotTask) newBudget() *snapshotBudget {
 	return b
 }
 
-// limit returns a writer that counts all bytes, and passes them on until the budget is spent. Only one goroutine may
-// use the writers of a budget.
-func (b *snapshotBudget) limit(to io.Writer) io.Writer {
-	return writerFunc(func(data []byte) (int, error) {
-		b.Bytes += uint64(len(data))
-		if !b.isSpent.Load() {
-			if free, known := b.disk.Free(); !known || b.Allows(uint64(len(data)), free) {
-				return to.Write(data)
-			}
-			b.isSpent.Store(true)
-			b.events.signal()
-		}
-		return len(data), b.context.Err()
-	})
+// limit returns a writer that counts all bytes, and passes them on until the budget is spent.
+func (b *snapshotBudget) limit(to io.Writer) io.Writer { return budgetWriter{b, to} }
+
+type budgetWriter struct {
+	*snapshotBudget
+
+	to io.Writer
 }
 
-// spoolInMemoryBytesMax is the size of the largest spool that is moved into memory, because running out of memory is
-// worse than waiting for disk space.
-const spoolInMemoryBytesMax = 256 << 20
-
-// spool returns a spool, which is a temporary file in the data directory. A streamed state passes through the spool if
-// the feature level needs a snapshot's length before its contents. If the disk can't hold both the spool and the snapshot,
-// a small spool is moved into memory.
-func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
-	return func(write func(io.Writer) error, read func(io.Reader, uint64) error) (err error) {
-		file, err := directory.Create(datadir.Spool)
-		if err != nil {
-			return err
+// Write implements [io.Writer].
+func (w budgetWriter) Write(data []byte) (int, error) {
+	w.Bytes += uint64(len(data))
+	if !w.isSpent.Load() {
+		if free, known := w.disk.Free(); !known || w.Allows(uint64(len(data)), free) {
+			return w.to.Write(data)
 		}
-		defer func() { err = errors.Join(err, directory.Remove(datadir.Spool)) }()
-		out := bufio.NewWriterSize(b.limit(file), streamChunkBytes)
-		if err := errors.Join(write(out), out.Flush(), file.Close()); err != nil {
-			return err
-		}
-		fitsInMemory := b.Bytes <= spoolInMemoryBytesMax
-		if b.isSpent.Load() {
-			if !fitsInMemory {
-				b.Bytes *= 2 // The snapshot would have needed as much space again as the spool.
-			}
-			return nil
-		}
-		// The snapshot is longer than the spool, because it also holds the sessions. So a close fit counts as no fit.
-		if free, known := b.disk.Free(); fitsInMemory && known && free < b.NeededBytes()+b.Bytes {
-			return b.readFromMemory(directory, read)
-		}
-		spooled, err := directory.Reader(datadir.Spool)
-		if err != nil {
-			return err
-		}
-		return errors.Join(read(spooled, b.Bytes), spooled.Close())
+		w.isSpent.Store(true)
+		w.events.signal()
 	}
-}
-
-// readFromMemory loads the spool into memory and removes its file, which returns the file's space to the budget. Then
-// it passes the contents to read.
-func (b *snapshotBudget) readFromMemory(directory *datadir.Directory, read func(io.Reader, uint64) error) error {
-	spooled, err := directory.Read(datadir.Spool)
-	if err := errors.Join(err, directory.Remove(datadir.Spool)); err != nil {
-		return err
-	}
-	length := b.Bytes
-	b.Bytes = 0
-	return read(bytes.NewReader(spooled), length)
+	return len(data), w.context.Err()
 }
 
 // expectsToFit reports whether the next snapshot is likely to fit. After a snapshot that did not fit, the disk must
@@ -148,9 +100,3 @@ func (s *snapshotTask) postponeForSpace(b compaction.Budget) {
 	}
 	s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", free, s.neededBytes))
 }
-
-// A writerFunc is a function that serves as an [io.Writer].
-type writerFunc func([]byte) (int, error)
-
-// Write implements [io.Writer].
-func (w writerFunc) Write(b []byte) (int, error) { return w(b) }

@@ -54,9 +54,6 @@ type Descriptor struct {
 	// compare and store only that response.
 	Reply func(response []byte) []byte
 
-	// FreezeAround, unless nil, returns the present state of Machine, with the given state in place of the program's.
-	FreezeAround func(program statemachine.State) statemachine.State
-
 	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
 	// cluster begins, and otherwise 0.
 	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage

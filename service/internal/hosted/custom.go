@@ -36,7 +36,6 @@ func NewCustom(inner statemachine.Machine) *Custom {
 	}, &m.tap)
 	m.Descriptor = hosting.Descriptor{
 		Machine: m, Kind: hosting.Custom, Program: program, Sessions: m, HeaderBytes: HeaderBytes, Reply: m.tap.reply,
-		FreezeAround: m.freezeAround,
 	}
 	return m
 }
@@ -54,14 +53,6 @@ func (m *Custom) Apply(index raft.Index, command []byte) []byte {
 // Freeze implements [statemachine.Freezer].
 func (m *Custom) Freeze() statemachine.State { return sourcedState{m.Machine.Freeze(), m} }
 
-// freezeAround is [hosting.Descriptor.FreezeAround]. It freezes the sessions together with the given state of the
-// application, instead of the application's current state.
-func (m *Custom) freezeAround(program statemachine.State) statemachine.State {
-	m.tap.frozen = program
-	defer func() { m.tap.frozen = nil }()
-	return m.Freeze()
-}
-
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *Custom) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
@@ -73,8 +64,6 @@ type responseTap struct {
 
 	// last is the response to the current command, if that command has reached the application through a session.
 	last []byte
-	// frozen stands in for the application's state during freezeAround, and is nil otherwise.
-	frozen statemachine.State
 }
 
 // Apply implements [statemachine.Machine].
@@ -93,12 +82,7 @@ func (t *responseTap) reply(response []byte) []byte {
 }
 
 // Freeze implements [statemachine.Freezer].
-func (t *responseTap) Freeze() statemachine.State {
-	if t.frozen != nil {
-		return sourcedState{t.frozen, t}
-	}
-	return sourcedState{statemachine.Freeze(t.Machine), t}
-}
+func (t *responseTap) Freeze() statemachine.State { return sourcedState{statemachine.Freeze(t.Machine), t} }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (t *responseTap) LoadFrom(from io.Reader) statemachine.Damage {
