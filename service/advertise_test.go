@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 )
 
 // A boundListener only has an address.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/service"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 )
 
 var times = flag.Int("times", 1, "how often a pod is deleted, and a node lost")

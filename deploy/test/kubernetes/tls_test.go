@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 )
 
 // certificateKind defines cert-manager's resource Certificate, so that the chart can be installed without cert-manager.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 )
 
 const year = 365 * 24 * time.Hour

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/server"
 )
 

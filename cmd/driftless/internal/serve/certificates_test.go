@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/problems"
 )
