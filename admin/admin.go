@@ -78,7 +78,7 @@ type Config struct {
 	// Collectors are additional metrics to serve at /metrics, such as the application's own or those of a backup
 	// schedule. The metrics of the server, the Go runtime and the process are always served.
 	Collectors []prometheus.Collector
-	// Logger receives the admin port's own log messages. By default, they are discarded.
+	// Logger receives the admin port's own log messages. By default, its warnings go to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -102,22 +102,21 @@ const (
 	headerTimeout        = 10 * time.Second
 )
 
+func (c *Config) setDefaults() {
+	c.shieldStatusAt()
+	c.Logger = loghints.Wrap(c.Logger)
+	c.MaxClockErrorPPM = cmp.Or(c.MaxClockErrorPPM, defaultClockErrorPPM)
+}
+
 // New opens the admin port, and serves it in the background until [Admin.Close] is called. It returns an error if it
 // can't listen, if [Config.Hosts] has an invalid name, or if one of [Config.Collectors] can't be registered, for
 // example because it duplicates a metric.
 func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
-	a.config.shieldStatusAt()
+	a.config.setDefaults()
 	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
 	if a.config.Level != nil {
 		a.quietest = a.config.Level.Level()
-	}
-	if a.config.Logger == nil {
-		a.config.Logger = slog.New(slog.DiscardHandler)
-	}
-	a.config.Logger = loghints.Wrap(a.config.Logger)
-	if a.config.MaxClockErrorPPM == 0 {
-		a.config.MaxClockErrorPPM = defaultClockErrorPPM
 	}
 	registry, err := a.registry()
 	if invalid := hostcheck.Validate(a.config.Hosts); invalid != nil {
@@ -184,8 +183,7 @@ const index = `/console/                the server and its cluster as a page, fo
 // Collectors of the Config.
 func Collector(config *Config) prometheus.Collector {
 	own := *config
-	own.shieldStatusAt()
-	own.MaxClockErrorPPM, own.Logger = cmp.Or(own.MaxClockErrorPPM, defaultClockErrorPPM), cmp.Or(own.Logger, slog.New(slog.DiscardHandler))
+	own.setDefaults()
 	return &collector{config: &own, observer: new(clusterObserver)}
 }
 

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 
 	"go.opentelemetry.io/otel/trace"
@@ -14,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/loghints"
 	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
@@ -197,10 +197,7 @@ func (c *Config) checkPeerPort() error {
 
 // setDefaults fills in the settings that the application has left empty. c.Listener must be set already.
 func (c *Config) setDefaults() {
-	if c.Server.Logger == nil {
-		c.Server.Logger = slog.New(slog.DiscardHandler)
-	}
-	c.Server.Logger = logqueue.Wrap(c.Server.Logger)
+	c.Server.Logger = logqueue.Wrap(cmp.Or(c.Server.Logger, loghints.Wrap(nil)))
 	if c.TLS != nil && (!verifiesClients(c.TLS) || c.TLS.ClientAuth == tls.VerifyClientCertIfGiven) {
 		c.notices = append(c.notices,
 			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")

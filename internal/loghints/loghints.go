@@ -5,6 +5,7 @@
 package loghints
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 )
@@ -12,17 +13,32 @@ import (
 const key = "hint"
 
 // Wrap returns a logger that adds the hints. A line that passes several such loggers gets its hint once.
-func Wrap(logger *slog.Logger) *slog.Logger { return slog.New(handler{logger.Handler()}) }
+//
+// A nil logger stands for [slog.Default], which gets only warnings and errors, because its application has not asked
+// for a server's log.
+func Wrap(logger *slog.Logger) *slog.Logger {
+	return slog.New(handler{cmp.Or(logger, slog.Default()).Handler(), logger == nil})
+}
 
-type handler struct{ slog.Handler }
+type handler struct {
+	slog.Handler
+	onlyWarnings bool
+}
+
+// Enabled implements [slog.Handler].
+func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
+	return (level >= slog.LevelWarn || !h.onlyWarnings) && h.Handler.Enabled(ctx, level)
+}
 
 // WithAttrs implements [slog.Handler].
 func (h handler) WithAttrs(attributes []slog.Attr) slog.Handler {
-	return handler{h.Handler.WithAttrs(attributes)}
+	return handler{h.Handler.WithAttrs(attributes), h.onlyWarnings}
 }
 
 // WithGroup implements [slog.Handler].
-func (h handler) WithGroup(name string) slog.Handler { return handler{h.Handler.WithGroup(name)} }
+func (h handler) WithGroup(name string) slog.Handler {
+	return handler{h.Handler.WithGroup(name), h.onlyWarnings}
+}
 
 // Handle implements [slog.Handler].
 func (h handler) Handle(ctx context.Context, record slog.Record) error {
