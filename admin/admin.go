@@ -47,8 +47,8 @@ type Config struct {
 	// the port by DNS rebinding. It always accepts the names in Address and in the server's advertised addresses.
 	Hosts []string
 
-	// Directory is the server's data directory. If it is empty, the metrics on free disk space and the flight
-	// recorder's files are not served.
+	// Directory is where the port measures free disk space and reads the flight recorder's files. The default is the
+	// server's data directory.
 	Directory string
 	// Version is the application's version, which the console and the metrics show.
 	Version string
@@ -104,6 +104,7 @@ const (
 
 func (c *Config) setDefaults() {
 	c.shieldStatusAt()
+	c.Directory = cmp.Or(c.Directory, hosting.ServerOf(c.Server).Directory())
 	c.Logger = loghints.Wrap(c.Logger)
 	c.MaxClockErrorPPM = cmp.Or(c.MaxClockErrorPPM, defaultClockErrorPPM)
 }

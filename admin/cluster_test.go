@@ -35,15 +35,14 @@ type cluster struct {
 func startCluster(t testing.TB, tracing map[raft.ID]trace.TracerProvider, rate float64) *cluster {
 	t.Helper()
 	c := &cluster{admins: map[raft.ID]*admin.Admin{}}
-	directories := map[raft.ID]string{}
 	c.Cluster = servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
-		config.Tracing, directories[id] = tracing[id], config.Server.Directory
+		config.Tracing = tracing[id]
 		config.Server.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: &c.level})).With("server", id)
 	})
 	asking := &client.Config{Tracing: tracing[0], TraceRate: rate}
 	for id, s := range c.Services {
 		a := startAdmin(t, &admin.Config{
-			Server: s.Server(), Directory: directories[id], Version: "a test's", Level: &c.level, StatusAt: s.StatusAt, Hosts: []string{"proxy.example"},
+			Server: s.Server(), Version: "a test's", Level: &c.level, StatusAt: s.StatusAt, Hosts: []string{"proxy.example"},
 		})
 		c.admins[id], asking.Servers = a, append(asking.Servers, s.Address())
 	}

@@ -116,7 +116,7 @@ func (a *Admin) view(f *server.Metrics) *clusterView {
 		Snapshot: f.Snapshot, Applied: f.Applied, Commit: f.Commit, Durable: f.Durable, Last: f.Last,
 		Members: []memberView{}, Settled: f.Settled, Leaderships: leaderships(f.Leaderships),
 		Committed: f.Committed, Commits: buckets(&f.CommitTimes), Fsyncs: buckets(&f.FsyncTimes),
-		Recording: f.Recording && a.config.Directory != "",
+		Recording: f.Recording,
 	}
 	peers := map[raft.ID]*server.PeerMetrics{}
 	for i := range f.Peers {

@@ -20,7 +20,7 @@ import (
 // flightRecorder responds with a tar archive of all journals, and on request of its other files.
 func (a *Admin) flightRecorder(w http.ResponseWriter, r *http.Request) {
 	files := server.Journals(a.config.Directory)
-	if a.config.Directory == "" || len(files) == 0 {
+	if len(files) == 0 {
 		respond(w, http.StatusNotFound, "this server's flight recorder is off\n")
 		return
 	}
@@ -73,7 +73,7 @@ const recordingEventsMax = 5000
 // files.
 func (a *Admin) recording(w http.ResponseWriter, _ *http.Request) {
 	files := server.Journals(a.config.Directory)
-	if a.config.Directory == "" || len(files) == 0 {
+	if len(files) == 0 {
 		respond(w, http.StatusNotFound, "this server's flight recorder is off\n")
 		return
 	}

@@ -47,9 +47,7 @@ func (a *Admin) incidents(w http.ResponseWriter, r *http.Request) {
 func (a *Admin) summaries(ctx context.Context, since time.Time) []recording.File {
 	members := a.config.serviceStatus(ctx).GetMembers()
 	files := make([][]recording.File, len(members)+1)
-	if a.config.Directory != "" {
-		files[len(members)] = recording.Summaries(datadir.At(environment.Environment{}, a.config.Directory), since)
-	}
+	files[len(members)] = recording.Summaries(datadir.At(environment.Environment{}, a.config.Directory), since)
 	var downloads sync.WaitGroup
 	for i := 0; i < len(members) && a.config.RecorderAt != nil; i++ {
 		downloads.Go(func() {

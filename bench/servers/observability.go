@@ -42,7 +42,7 @@ func serveObserved(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown, err := admin.New(&admin.Config{Server: node.Server(), Address: s.admin(), Directory: s.directory})
+	shown, err := admin.New(&admin.Config{Server: node.Server(), Address: s.admin()})
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 	}
 	problemsOf(running).Reserve(problems.ExpiringCertificate)
 	shown, err := admin.New(&admin.Config{
-		Server: running.Server(), Address: s.AdminAddress, Directory: s.Directory, Version: cli.Version(), Level: level,
+		Server: running.Server(), Address: s.AdminAddress, Version: cli.Version(), Level: level,
 		Certificates:     map[string]*tls.Config{"clients": configuration.TLS, "peers": configuration.Server.TLS},
 		MaxClockErrorPPM: s.ClockError, Logger: configuration.Server.Logger,
 		StatusAt: running.StatusAt, RecorderAt: running.RecorderAt, Collectors: backupMetrics,
