@@ -28,7 +28,7 @@ type Command struct {
 	// StartAt is the leader's time, in seconds since 1970. The leader sends it to record a run of a job that is due.
 	StartAt int64 `json:",omitzero"`
 	// Pause pauses or resumes the job. It was added in version 2 of this state machine.
-	Pause *bool `json:",omitzero"`
+	Pause *bool `json:",omitzero" since:"2"`
 }
 
 func newJobs() *Jobs { return &Jobs{ByName: map[string]Job{}} }
