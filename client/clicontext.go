@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/contexts"
 )
 
@@ -36,6 +37,18 @@ func LoadContext(name string) (*Config, error) {
 		config.TLS.GetClientCertificate = nil // It would override a certificate that the application sets.
 	}
 	return config, nil
+}
+
+// LoadTLS sets TLS from the files client.pem and ca.pem in a directory, as `driftless certificates` writes them for each
+// client. It returns an error if they are missing or invalid. New connections present a rotated client.pem, but a new
+// ca.pem needs a new client. If a file becomes invalid, the previous certificate stays in use, with a warning in the
+// default log of package slog.
+func (c *Config) LoadTLS(directory string) error {
+	own, err := certificate.OpenIssued(directory, "client.pem", "ca.pem", nil)
+	if err == nil {
+		c.TLS = own.ClientConfig()
+	}
+	return err
 }
 
 // security returns the TLS settings for the client's connections. They reload a context's certificate when it is

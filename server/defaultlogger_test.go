@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -16,7 +15,7 @@ import (
 // with the given error, unless that is nil.
 func defaultLogOf(t *testing.T, logger *slog.Logger, failure error) string {
 	t.Helper()
-	var logged memcluster.Log
+	var logged logBuffer
 	// SetDefault also redirects package log, and does not undo that for the original logger.
 	defer log.SetFlags(log.Flags())
 	defer log.SetOutput(log.Writer())
@@ -34,7 +33,7 @@ func defaultLogOf(t *testing.T, logger *slog.Logger, failure error) string {
 		time.Sleep(time.Minute)
 		v.succeed(s.Close(v.within(time.Minute)))
 	})
-	return logged.String()
+	return logged.text.String()
 }
 
 func TestFailingSnapshotsAreSeenWithoutALogger(t *testing.T) {

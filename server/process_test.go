@@ -96,6 +96,7 @@ type StartRequest struct {
 // Start starts the server and returns its address.
 func (p *Process) Start(o *StartRequest, address *string) error {
 	config := &Config{ElectionTimeout: o.Timeout, Address: o.Address, Peers: o.Peers, Advertise: o.Peers[raft.ID(o.Self.Server)]}
+	config.Plaintext = true // A pod listens on all interfaces of its own network namespace.
 	machine := new(delayingMachine)
 	if o.Slow {
 		config.Tracer = machine

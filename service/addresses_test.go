@@ -20,6 +20,7 @@ func TestAPlaintextPortServesNoForeignHost(t *testing.T) {
 	c := servicetest.Open(t, map[raft.ID]string{1: t.TempDir()}, nil, func(id raft.ID, config *service.Config) {
 		electSoon(id, config)
 		config.Address, config.Server.ClientAddress, config.Hosts = ":0", "store.example:7400", []string{"proxy.example"}
+		config.Server.Plaintext = true
 	})
 	alone := &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}
 	if _, err := c.Services[1].Cluster().Bootstrap(t.Context(), alone); err != nil {

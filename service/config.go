@@ -10,6 +10,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
@@ -93,9 +94,9 @@ type Config struct {
 	// Listener, if set, accepts the connections of clients instead of a new listener at Address. The service owns it:
 	// [Service.Close] closes it, and so does [New] if it fails.
 	Listener net.Listener
-	// TLS secures the connections of clients. If TLS is nil, they are neither encrypted nor authenticated. To admit
-	// only clients with a certificate (mutual TLS), set its ClientCAs, and set its ClientAuth to
-	// [tls.RequireAndVerifyClientCert]. The connections between peers have their own setting, Server.TLS.
+	// TLS secures the connections of clients, and Server.TLS those of peers. [Config.LoadTLS] sets both. A port without
+	// TLS must have a loopback address, unless you set Server.Plaintext. In settings of your own, set ClientCAs, and set
+	// ClientAuth to [tls.RequireAndVerifyClientCert], to admit only clients with a certificate (mutual TLS).
 	//
 	// A connection is closed when the client's certificate expires.
 	TLS *tls.Config
@@ -120,7 +121,7 @@ type Config struct {
 	// empty, every client may read and write all keys, or send any command or query to Machine.
 	//
 	// Access requires Operators, and a new member must have the same rules. Whoever reaches the peer port can bypass the
-	// rules, so Access also requires Server.TLS if that port is open to other machines.
+	// rules, so don't use Server.Plaintext in place of Server.TLS.
 	Access string
 	// Origins lists the web origins, such as "https://example.com", whose pages may call the HTTP API from a browser
 	// (CORS). The entry "*" allows all origins. By default, no other origin is allowed.
@@ -164,6 +165,22 @@ type Config struct {
 
 const defaultEvents = 10_000
 
+// LoadTLS requires mutual TLS on both ports. It sets TLS and ForwardTLS from the files server.pem and ca.pem in a
+// directory, and Server.TLS with [server.Config.LoadTLS], which says how the files are reloaded. It also returns an error
+// if the peer port would accept server.pem, because every client of that CA could then pose as a member.
+func (c *Config) LoadTLS(directory string) error {
+	own, err := certificate.OpenIssued(directory, "server.pem", "ca.pem", c.Server.Logger)
+	if err = cmp.Or(err, c.Server.LoadTLS(directory)); err != nil {
+		return err
+	}
+	if c.Server.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: own.Chain()}) == nil {
+		return fmt.Errorf("service: peer-ca.pem in %s vouches for server.pem, so a client could pose as a server: "+
+			"use two unrelated CAs", directory)
+	}
+	c.TLS, c.ForwardTLS = own.ServerConfig(), own.ClientConfig
+	return nil
+}
+
 // prepare validates the settings, and derives this server's addresses from Members.
 func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
@@ -177,22 +194,25 @@ func (c *Config) prepare() error {
 	}
 	return cmp.Or(
 		hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers(),
-		c.checkPeerPort(),
+		c.checkPlaintext(),
 	)
 }
 
-// checkPeerPort returns an error if other machines could bypass the access rules through the peer port. It can't see
-// what an application's own transport does, so it assumes that such a transport is protected.
-func (c *Config) checkPeerPort() error {
-	peers := &c.Server
-	if c.Access == "" || peers.TLS != nil || peers.Listener != nil || peers.Dial != nil || peers.Address == "" {
-		return nil
+// checkPlaintext returns an error if other machines could reach a port without TLS. Package server checks the peer port
+// too, but only after the service has begun to use the data directory.
+func (c *Config) checkPlaintext() error {
+	const refusal = "service: Config.%s is nil, but other machines can reach %s: call LoadTLS, or set Server.Plaintext"
+	env, peers := environment.Of(&c.Server), &c.Server
+	if c.TLS != nil && peers.Listener == nil {
+		env.Listener = nil // A simulation that secures its clients means its network to be a real one.
 	}
-	if host, _ := splitAddress(peers.Address); host == "localhost" || net.ParseIP(host).IsLoopback() {
-		return nil
+	switch clientPort, peerPort := env.Exposed(c.Address, c.Listener), env.Exposed(peers.Address, peers.Listener); {
+	case !peers.Plaintext && c.TLS == nil && clientPort != "":
+		return fmt.Errorf(refusal, "TLS", clientPort)
+	case !peers.Plaintext && peers.TLS == nil && peerPort != "":
+		return fmt.Errorf(refusal, "Server.TLS", peerPort)
 	}
-	return fmt.Errorf("service: Config.Access needs Config.Server.TLS, because anyone who reaches %s could otherwise "+
-		"act as a member", peers.Address)
+	return nil
 }
 
 // setDefaults fills in the settings that the application has left empty. c.Listener must be set already.

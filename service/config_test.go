@@ -95,24 +95,3 @@ func TestAMembersAddressesAreDerivedOrRefused(t *testing.T) {
 		}
 	}
 }
-
-func TestAccessRulesNeedTLSOnAPeerPortThatOtherMachinesReach(t *testing.T) {
-	secured := &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}
-	for name, row := range map[string]struct {
-		change      func(*Config)
-		wantRefusal bool
-	}{
-		"a public address": {func(c *Config) { c.Server.Address = ":7300" }, true},
-		"a member list":    {func(c *Config) { c.Address, c.Members = "a:7400", []string{"a:7400"} }, true},
-		"TLS":              {func(c *Config) { c.Server.Address, c.Server.TLS = ":7300", secured }, false},
-		"loopback":         {func(c *Config) { c.Server.Address = "127.0.0.1:7300" }, false},
-		"no rules":         {func(c *Config) { c.Server.Address, c.Access = ":7300", "" }, false},
-	} {
-		config := &Config{TLS: secured, Operators: []string{"server"}, Access: "rules"}
-		row.change(config)
-		err := config.prepare()
-		if (err != nil) != row.wantRefusal || err != nil && !strings.Contains(err.Error(), "needs Config.Server.TLS") {
-			t.Errorf("%s: got %v, want a refusal: %t", name, err, row.wantRefusal)
-		}
-	}
-}

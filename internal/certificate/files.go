@@ -5,11 +5,15 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
 	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/loghints"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
@@ -58,6 +62,13 @@ func Open(files Files, failed func(error)) (*Reloader, error) {
 	k.seen = seen
 	k.loaded, err = files.read()
 	return k, err
+}
+
+// OpenIssued opens a certificate and its CA, which `driftless certificates` has written into a directory. It warns if
+// the files become invalid later. The logger may be nil.
+func OpenIssued(directory, own, authority string, logger *slog.Logger) (*Reloader, error) {
+	files := Files{Authority: filepath.Join(directory, authority), Certificate: filepath.Join(directory, own)}
+	return Open(files, func(err error) { loghints.Wrap(logger).Warn(problems.UnreadableCertificate.Event, "error", err) })
 }
 
 // stat returns the current metadata of the files.
@@ -111,6 +122,16 @@ func (k *Reloader) current() content {
 func (k *Reloader) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
 	now := k.current()
 	return now.own.Leaf, now.authorities.Certificates
+}
+
+// Chain returns the certificate that is currently presented, and those that follow it in its file.
+func (k *Reloader) Chain() (chain []*x509.Certificate) {
+	for _, encoded := range k.current().own.Certificate {
+		if one, err := x509.ParseCertificate(encoded); err == nil {
+			chain = append(chain, one)
+		}
+	}
+	return chain
 }
 
 // UnreadableAuthorities returns how many certificates in [Files.Authority] are damaged, and therefore not trusted.

@@ -58,6 +58,20 @@ func (e Environment) Listen(address string) (net.Listener, error) {
 	return net.Listen("tcp", address)
 }
 
+// Exposed returns the address of a port if other machines can reach it, and otherwise "". Such a port needs TLS. The
+// listener counts in place of the address, unless it is nil. No machine can reach a simulated network.
+func (e Environment) Exposed(address string, listener net.Listener) string {
+	network := "tcp"
+	if listener != nil {
+		network, address = listener.Addr().Network(), listener.Addr().String()
+	}
+	host, _, err := net.SplitHostPort(address)
+	if e.Listener != nil || network != "tcp" || err != nil || host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return ""
+	}
+	return address
+}
+
 // Dial connects to a host and a port.
 func (e Environment) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return e.dial(ctx, &net.Dialer{}, address)

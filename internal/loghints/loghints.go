@@ -13,9 +13,7 @@ import (
 const key = "hint"
 
 // Wrap returns a logger that adds the hints. A line that passes several such loggers gets its hint once.
-//
-// A nil logger stands for [slog.Default], which gets only warnings and errors, because its application has not asked
-// for a server's log.
+// A nil logger stands for [slog.Default], which gets only warnings and errors, since nobody has asked for the rest.
 func Wrap(logger *slog.Logger) *slog.Logger {
 	return slog.New(handler{cmp.Or(logger, slog.Default()).Handler(), logger == nil})
 }

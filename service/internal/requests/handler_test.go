@@ -81,7 +81,7 @@ func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
 	t.Parallel()
 	network := memnet.New()
 	config := service.Config{Listener: network.Listen(memhosts.Address(1)), Server: server.Config{
-		Directory: t.TempDir(), Listener: network.Listen(memhosts.PeerAddress(1)),
+		Directory: t.TempDir(), Listener: network.Listen(memhosts.PeerAddress(1)), Plaintext: true,
 		Storage:      wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14},
 		JournalBytes: -1, ElectionTimeout: 20 * time.Millisecond, LeaseReads: true, TrustVMClock: true,
 	}}

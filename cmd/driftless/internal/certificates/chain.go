@@ -20,11 +20,11 @@ type chain struct {
 func (c *InUse) chain() *chain {
 	own, authorities := c.Reloader.InUse()
 	if c.renewal == nil {
-		return chainOf(own, c.presentedIssuers(), authorities)
+		return chainOf(own, c.Reloader.Chain()[1:], authorities)
 	}
 	known := c.renewal.chain.Load()
 	if known == nil || known.own != own {
-		known = chainOf(own, c.presentedIssuers(), authorities)
+		known = chainOf(own, c.Reloader.Chain()[1:], authorities)
 		c.renewal.chain.Store(known)
 	}
 	return known
@@ -69,17 +69,6 @@ func (c *chain) end() (end time.Time) {
 		}
 	}
 	return end
-}
-
-// presentedIssuers returns the certificates that follow the first one in its file.
-func (c *InUse) presentedIssuers() (issuers []*x509.Certificate) {
-	presented, _ := c.Reloader.ClientConfig().GetClientCertificate(nil) // It returns what is loaded already.
-	for _, encoded := range presented.Certificate[1:] {
-		if one, err := x509.ParseCertificate(encoded); err == nil {
-			issuers = append(issuers, one)
-		}
-	}
-	return issuers
 }
 
 // issuerOf returns the candidate that has signed the certificate and expires last, or nil.

@@ -84,7 +84,7 @@ func alsoCheck(settings *tls.Config, check func(presented []*x509.Certificate) e
 // all returns every certificate in the files, beginning with the CAs.
 func (c *InUse) all() []*x509.Certificate {
 	own, authorities := c.Reloader.InUse()
-	return append(slices.Concat(authorities, c.presentedIssuers()), own)
+	return append(slices.Concat(authorities, c.Reloader.Chain()[1:]), own)
 }
 
 // trusts reports whether a certificate has the key of a trusted CA, or leads to one.

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/certificate"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
@@ -169,13 +170,11 @@ func (s *Settings) checkListener(field, address, advertiseField, advertised stri
 	switch {
 	case (host == "" || ip != nil && ip.IsUnspecified()) && advertised == "":
 		return fmt.Errorf("%s %q listens on all interfaces: set %s to the address that others use", field, address, advertiseField)
-	case !secure && !s.Plaintext && !isLoopback(host):
+	case !secure && !s.Plaintext && environment.Environment{}.Exposed(address, nil) != "":
 		return fmt.Errorf("%s %q can be reached from other machines, and no certificate is set: see --help, or set plaintext to serve without one", field, address)
 	}
 	return nil
 }
-
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // logger returns the configured logger, and the variable that changes its level.
 func (s *Settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
@@ -196,7 +195,7 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		Server: server.Config{
 			Directory: s.Directory, Address: s.PeerAddress, Advertise: s.PeerAdvertise, ClientAddress: s.Advertise, Peers: map[raft.ID]string{},
 			ElectionTimeout: s.ElectionTimeout, Heartbeat: s.Heartbeat, LeaseReads: s.LeaseReads, MaxClockErrorPPM: s.ClockError,
-			TrustVMClock: s.TrustVMClock,
+			TrustVMClock: s.TrustVMClock, Plaintext: s.Plaintext,
 			SnapshotRate: s.SnapshotRate, JournalBytes: s.JournalBytes, Version: cli.Version(), Storage: wal.Options{SegmentBytes: s.SegmentBytes}, Logger: logger,
 		},
 	}
