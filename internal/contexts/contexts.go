@@ -3,7 +3,6 @@ package contexts
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -15,8 +14,8 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
+	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
@@ -141,30 +140,17 @@ func Load(name string) (*Context, error) {
 // ErrNoCluster is returned if no context is named or in use. Its text says how to start or name a cluster.
 var ErrNoCluster = errors.New("no cluster is running; start one with `driftless up`, or name one with `driftless context add`")
 
-// TLS returns the TLS settings, or nil for plaintext. The client certificate is read again for each connection, so that
-// it can be rotated.
+// TLS returns the TLS settings, or nil for plaintext. New connections present a rotated client certificate.
 func (c *Context) TLS() (*tls.Config, error) {
 	if c.CA == "" {
 		return nil, nil
 	}
-	authorities, err := userfile.ReadAuthorities(c.CA)
+	own, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
 	if err != nil {
 		return nil, err
 	}
-	certificate, key := c.Certificate, cmp.Or(c.Key, c.Certificate)
-	own, err := userfile.ReadKeyPair(certificate, key)
-	if err != nil {
-		return nil, err
-	}
-	var last atomic.Pointer[tls.Certificate]
-	last.Store(&own)
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, RootCAs: authorities.Pool(), Certificates: []tls.Certificate{own},
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			if renewed, err := userfile.ReadKeyPair(certificate, key); err == nil { // The file may be half written.
-				last.Store(&renewed)
-			}
-			return last.Load(), nil
-		},
-	}, nil
+	settings := own.ClientConfig()
+	present, err := settings.GetClientCertificate(nil)
+	settings.Certificates = []tls.Certificate{*present}
+	return settings, err
 }
