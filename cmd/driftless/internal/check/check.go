@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -92,7 +93,9 @@ func (d *diskCommand) Run(s cli.Streams) error {
 
 // measureDisk writes for some time, first with one caller and then with many.
 func measureDisk(interrupted context.Context, folder string, length time.Duration) (*diskReport, error) {
-	only, err := server.New(&server.Config{Directory: folder, JournalBytes: -1, Storage: wal.Options{SegmentBytes: 4 << 20}}, kv.New(1))
+	quiet := slog.New(slog.DiscardHandler) // The report judges the disk, and a server's advice does not apply.
+	config := &server.Config{Directory: folder, JournalBytes: -1, Storage: wal.Options{SegmentBytes: 4 << 20}, Logger: quiet}
+	only, err := server.New(config, kv.New(1))
 	if err != nil {
 		return nil, err
 	}
