@@ -26,7 +26,7 @@ func TestAContextOfTheCommandLineBecomesAConfiguration(t *testing.T) {
 	if config, err := LoadContext(""); err != nil || formatResults(config.Servers, config.Cluster, config.TLS) != "[a b] 255 <nil>" {
 		t.Errorf("got %+v, %v", config, err)
 	}
-	for name, want := range map[string]string{"other": `driftless: there is no context "other"`, "secure": "driftless: context secure: open "} {
+	for name, want := range map[string]string{"other": `driftless: there is no context "other"`, "secure": "driftless: context secure: a certificate"} {
 		if _, err := LoadContext(name); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"errors"
-	"log"
 	"log/slog"
 	"strings"
 	"testing"
@@ -11,14 +10,14 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
+// Many tests and examples of this package stop or damage servers that have no logger, whose warnings would bury a failure.
+func init() { slog.SetDefault(slog.New(slog.DiscardHandler)) }
+
 // defaultLogOf returns what a server with the given logger writes to the default log, at any level. Its snapshots fail
 // with the given error, unless that is nil.
 func defaultLogOf(t *testing.T, logger *slog.Logger, failure error) string {
 	t.Helper()
 	var logged logBuffer
-	// SetDefault also redirects package log, and does not undo that for the original logger.
-	defer log.SetFlags(log.Flags())
-	defer log.SetOutput(log.Writer())
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	withVirtualServers(t, func(v virtualServers) {

@@ -119,7 +119,7 @@ func TestAServerThatFailsToStartClosesItsListener(t *testing.T) {
 
 func TestAnAddressOfAllInterfacesNeedsAdvertise(t *testing.T) {
 	for _, address := range []string{":0", "0.0.0.0:0", "[::]:0"} {
-		s, err := server.New(&server.Config{Directory: t.TempDir(), Address: address}, new(register.Machine))
+		s, err := server.New(&server.Config{Directory: t.TempDir(), Address: address, Plaintext: true}, new(register.Machine))
 		if refused, is := errors.AsType[*server.ConfigError](err); !is || refused.Field != "Advertise" {
 			t.Errorf("%s: %v", address, err)
 		}

@@ -1,7 +1,6 @@
 package service_test
 
 import (
-	"log"
 	"log/slog"
 	"testing"
 
@@ -11,11 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
+// Many tests and examples of this package stop or damage servers that have no logger, whose warnings would bury a failure.
+func init() { slog.SetDefault(slog.New(slog.DiscardHandler)) }
+
 func TestAServiceWithoutALoggerWritesOnlyItsWarningsToTheDefaultLog(t *testing.T) {
 	var logged memcluster.Log
-	// SetDefault also redirects package log, and does not undo that for the original logger.
-	defer log.SetFlags(log.Flags())
-	defer log.SetOutput(log.Writer())
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(logged.Handler()))
 	ignoredSetting := func(_ raft.ID, c *service.Config) { c.Server.Logger, c.Server.CommandBytes = nil, 1 }
