@@ -67,6 +67,7 @@ func (p *Process) newConfig() *service.Config {
 	}
 	if m.tls != nil {
 		config.TLS, config.Operators = m.tls.Clone(), []string{OperatorName}
+		config.Server.Plaintext = !cluster.TLS // Access rules bring TLS for the clients alone.
 	}
 	var files environment.FileSystem = m.Disk.Mount()
 	if m.settings != nil {
