@@ -83,6 +83,9 @@ func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func())
 	if err := hosted.CheckForRecovery(); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
+	if committed == nil {
+		committed = func() {}
+	}
 	return recovery{env: environment.Of(c), before: hosted.RecoverBefore}.read(c.Directory, hosted, committed)
 }
 
@@ -120,10 +123,7 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	if err != nil {
 		return nil, fmt.Errorf("server: %s can't be read: %w", directory, err)
 	}
-	defer files.Close() //nolint:errcheck // nothing was written
-	if committed == nil {
-		committed = func() {}
-	}
+	defer files.Close()                 //nolint:errcheck // nothing was written
 	recorded := history.Read(directory) // Without a history file, there are merely fewer warnings.
 	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, applier.NewState(hosted)
 	if err := checkKind(hosted.Kind, directory); err != nil {
@@ -167,11 +167,8 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 		if err := r.writeBackup(s, to.MachineVersion, snapshot, stored.Snapshot.Size, log); err != nil {
 			return nil, err
 		}
-		if s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster {
-			s.Warning = recorded.CheckEnd(s.Last)
-		}
-		if known := recorded.CommittedAtPeers(); s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster && known > s.Last {
-			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
+		if recorded.Identity.Cluster == s.Identity.Cluster {
+			s.Warning = cmp.Or(s.Warning, warningOfEnd(recorded, s.Last))
 		}
 		lacksInitialState = stored.Snapshot.Index == 0 && hosted.Kind != hosting.Store
 	}
@@ -187,6 +184,17 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 			to.ClusterVersion, directory, protocol.NewestFeatureLevel)
 	}
 	return s, nil
+}
+
+// warningOfEnd returns a warning if a log that ends at the index last is known to lack committed entries, or nil.
+func warningOfEnd(recorded *history.Contents, last raft.Index) error {
+	if err := recorded.CheckEnd(last); err != nil {
+		return err
+	}
+	if known := recorded.CommittedAtPeers(); known > last {
+		return fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, last)
+	}
+	return nil
 }
 
 // errNoSnapshot is the warning about a log of 0.14.0 or earlier, which does not contain the state that it assumes.
