@@ -118,7 +118,7 @@ func (c *Config) Recover(before raft.Index, to io.Writer) (*RecoveredData, error
 	if storedKind(datadir.At(r.env, c.Directory)) == hosting.Custom {
 		r.contents, kind = backupfile.LogOfService, hosting.Custom
 	}
-	return r.read(c.Directory, new(ignoringMachine).describe(kind), nil)
+	return r.read(c.Directory, new(ignoringMachine).describe(kind), func() {})
 }
 
 // writeBackup writes a backup with a snapshot and those later commands that the recovery has found readable. It does
