@@ -38,10 +38,10 @@ func (b *storeBuilder) expectDigestSent(when string, link *peers.Link, index raf
 	var sent divergence.IndexDigest
 	for _, frame := range takeFrames(link) {
 		if d := divergence.DecodeFrame(frame); d != nil {
-			sent = *d
+			sent = divergence.IndexDigest{Index: d.Index, Digest: d.Digest}
 		}
 	}
-	if want := (divergence.IndexDigest{Index: index, Digest: b.stateAt(index).Digest}); sent != want {
+	if want := b.digestFrom(1, index, divergence.Digest{}).IndexDigest; sent != want {
 		b.t.Errorf("%s: sent %+v, want %+v", when, sent, want)
 	}
 }

@@ -84,6 +84,20 @@ func (d *Descriptor) Recorded() RecordedSessions {
 	return d.Sessions
 }
 
+// Executes reports whether a command that is applied next reaches a custom state machine. If not, a table of sessions
+// responds in its place.
+func (d *Descriptor) Executes(command []byte) bool {
+	if d.Kind == Store || d.Sessions.Fresh([][]byte{command}) == 0 {
+		return false
+	}
+	if d.Program.table == nil {
+		return true
+	}
+	inner, _ := d.Sessions.Unwrap(command)
+	_, isFresh := (&SessionBatch{Table: d.Program.table}).Add(inner)
+	return isFresh
+}
+
 // LoadWhole replaces the state of the sessions and of the inner state machine, from a snapshot that holds both. The
 // error is as for [Program.Load].
 func (d *Descriptor) LoadWhole(from io.Reader) (statemachine.Damage, error) {

@@ -109,6 +109,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 		if !saved.HasDigest {
 			loaded.Digest.State = 0 // it is not used
 		}
+		saved.Digest.Executed = 0 // It belongs to the process.
 		if damage != statemachine.Intact || !reflect.DeepEqual(loaded.Metadata, saved.Metadata) ||
 			!reflect.DeepEqual(loaded.hosted.Machine, saved.hosted.Machine) {
 			t.Errorf("%+v is loaded as %+v: %v", saved, loaded, damage)

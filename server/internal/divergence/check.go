@@ -12,8 +12,9 @@
 //	x          x          y          server 3 stops
 //	x          y          z          no server stops, and all report a dispute
 //
-// Two digests are incompatible if they prove that one of the two servers is wrong. Different responses alone prove that
-// only with [Check.StableResponses]. A dispute is an incompatibility that no quorum has settled.
+// Two digests are incompatible if they prove that one of the two servers is wrong. An upgrade may reword a response, so
+// different responses prove that only if they are [Recent], or with [Check.StableResponses]. A dispute is an
+// incompatibility that no quorum has settled.
 //
 // The package does no I/O: a [Check] takes digests and the time, and returns what to send and what to store.
 //
@@ -53,8 +54,9 @@ const (
 type Check struct {
 	// Self is the server whose digests are checked.
 	Self raft.Member
-	// StableResponses is set if the state machine's responses must be the same on all servers, so that different
-	// responses prove that a server is wrong.
+	// Build is this server's [Recent.Build].
+	Build uint64
+	// StableResponses is set if all builds must give the same responses.
 	StableResponses bool
 	// Disputed is the index of an incompatibility that no quorum has settled, or 0. [Check.Receive] updates it, and the
 	// caller keeps it across restarts.
@@ -64,12 +66,13 @@ type Check struct {
 	Unverified IndexDigest
 
 	history  digestHistory
+	since    raft.Index // It is this server's [Recent.Since], and never falls.
 	lastSent raft.Index
 	// sendAt is the earliest time at which NextToSend returns another digest.
 	sendAt time.Time
 	// pending holds the peers' digests at indexes that are not applied here yet, at most one for each peer.
 	pending []PeerDigest
-	// conflicting holds the latest digests of peers that differ from this server's.
+	// conflicting holds the latest differences from peers, as [Check.objection] returns them.
 	conflicting []PeerDigest
 	results     map[raft.Member]Result
 	err         error
@@ -77,7 +80,10 @@ type Check struct {
 
 // A Result sums up the comparisons with one peer. Equal is the highest index at which the peer had the same digest, or
 // 0. Differs is the index of the latest comparison if that found a difference, and otherwise 0.
-type Result struct{ Equal, Differs raft.Index }
+type Result struct {
+	Equal, Differs raft.Index
+	confirms       raft.Index // It is like Equal, but disregards responses from before an upgrade, and is 0 after a difference.
+}
 
 // Effects are what the caller must do after [Check.Receive].
 type Effects struct {
@@ -87,9 +93,9 @@ type Effects struct {
 	ReportChange bool
 	// StoreDisputed is set if [Check.Disputed] has changed, and must be stored.
 	StoreDisputed bool
-	// StoreMajority is set if the received digest is a quorum's, and stops this server. The caller stores that digest,
-	// and sets it as [Check.Unverified] after a restart.
-	StoreMajority bool
+	// StoreMajority, unless it is zero, is a quorum's digest that stops this server. The caller stores that digest, and
+	// sets it as [Check.Unverified] after a restart.
+	StoreMajority IndexDigest
 }
 
 // Err returns an error that wraps [ErrDiverged] if the server must stop, and otherwise nil.
@@ -101,6 +107,19 @@ func (c *Check) ResultOf(peer raft.Member) Result { return c.results[peer] }
 // Record remembers this server's digest after it has applied an entry or loaded a snapshot.
 func (c *Check) Record(own IndexDigest) { c.history.add(own.Index, own.Digest) }
 
+// Skip notes that the responses up to an index are not [Recent], as after this server has loaded a snapshot there.
+func (c *Check) Skip(index raft.Index) { c.since = max(c.since, index) }
+
+// digestAt returns this server's digest at an index that it remembers.
+func (c *Check) digestAt(index raft.Index) IndexDigest {
+	c.since = c.history.rememberedFrom(c.since)
+	d, _ := c.history.at(index)
+	base, _ := c.history.at(min(c.since, index))
+	recent := Recent{Build: c.Build, Since: min(c.since, index), Responses: d.Executed - base.Executed}
+	d.Executed = 0
+	return IndexDigest{Index: index, Digest: d, Recent: recent}
+}
+
 // Verify is called with this server's digest after each entry or snapshot, and reports whether the server has just
 // reproduced [Check.Unverified]. An incompatible digest at that index stops the server again, through [Check.Err]. So
 // does a snapshot that skips the index.
@@ -109,7 +128,7 @@ func (c *Check) Verify(own IndexDigest) bool {
 	switch {
 	case majority.Index == 0 || own.Index < majority.Index:
 		return false
-	case own.Index == majority.Index && !c.incompatible(own.Digest, majority.Digest):
+	case own.Index == majority.Index && c.objection(&own, majority, majority.Digest.Responses != 0) == Digest{}:
 		return true
 	}
 	c.err = fmt.Errorf("server: %w at index %d, as before it was started again. %s",
@@ -131,8 +150,7 @@ func (c *Check) NextToSend(now time.Time) IndexDigest {
 		return IndexDigest{}
 	}
 	c.lastSent, c.sendAt = c.history.nextToSend(c.lastSent), now.Add(SendInterval)
-	own, _ := c.history.at(c.lastSent)
-	return IndexDigest{c.lastSent, own}
+	return c.digestAt(c.lastSent)
 }
 
 // Deadline returns when [Check.NextToSend] must be called again, or the zero time if there is nothing to send until
@@ -166,8 +184,12 @@ func (c *Check) Receive(d *PeerDigest, members *raft.Configuration) Effects {
 	if members.Find(d.From) == 0 {
 		return Effects{}
 	}
-	if own, known := c.history.at(d.Index); known {
-		return c.compare(d, own, members)
+	if _, known := c.history.at(d.Index); known {
+		if c.Build != 0 && d.Recent.Build == c.Build && d.Recent.Since != c.since {
+			c.Skip(min(d.Recent.Since, d.Index))
+			c.lastSent = min(c.lastSent, c.history.last-1) // The peer needs a digest with the same Since.
+		}
+		return c.compare(d, c.digestAt(d.Index), members)
 	}
 	// If newer digests replaced the one that waits, a server that lags would never compare any.
 	waits := slices.ContainsFunc(c.pending, func(other PeerDigest) bool { return other.From == d.From })
@@ -177,11 +199,16 @@ func (c *Check) Receive(d *PeerDigest, members *raft.Configuration) Effects {
 	return Effects{}
 }
 
-func (c *Check) compare(d *PeerDigest, own Digest, members *raft.Configuration) (do Effects) {
-	before, differs, incompatible := c.results[d.From], own != d.Digest, c.incompatible(own, d.Digest)
+func (c *Check) compare(d *PeerDigest, own IndexDigest, members *raft.Configuration) (do Effects) {
+	before, objection := c.results[d.From], c.objection(&own, &d.IndexDigest, c.StableResponses)
+	incompatible := objection != Digest{}
+	differs := incompatible || own.Digest.Responses != d.Digest.Responses
 	after := Result{Equal: max(before.Equal, d.Index)}
 	if differs {
 		after = Result{Equal: before.Equal, Differs: d.Index}
+	}
+	if !differs || !incompatible && own.Recent.covers(&d.Recent) {
+		after.confirms = max(before.confirms, d.Index)
 	}
 	if c.results == nil {
 		c.results = map[raft.Member]Result{}
@@ -201,9 +228,9 @@ func (c *Check) compare(d *PeerDigest, own Digest, members *raft.Configuration) 
 		return do
 	}
 
-	agreeing, isNew := c.addConflict(d, members)
+	agreeing, isNew := c.addConflict(&PeerDigest{d.From, IndexDigest{Index: d.Index, Digest: objection}}, members)
 	if isNew {
-		do.Send = IndexDigest{d.Index, own}
+		do.Send = own
 	}
 	if incompatible && members.Quorum(agreeing) {
 		since := ""
@@ -211,7 +238,10 @@ func (c *Check) compare(d *PeerDigest, own Digest, members *raft.Configuration) 
 			since = fmt.Sprintf(", and was the same at index %d", after.Equal)
 		}
 		c.err = fmt.Errorf("server: %w at index %d%s. %s", ErrDiverged, d.Index, since, howToReplace)
-		do.StoreMajority = true
+		do.StoreMajority = IndexDigest{Index: d.Index, Digest: d.Digest}
+		if objection.Responses == 0 && !c.StableResponses {
+			do.StoreMajority.Digest.Responses = 0 // They may differ since an upgrade, so Verify must not demand them.
+		}
 	}
 	return do
 }
@@ -221,17 +251,16 @@ func (c *Check) compare(d *PeerDigest, own Digest, members *raft.Configuration) 
 func (c *Check) isConfirmed(index raft.Index, members *raft.Configuration) bool {
 	var agreeing raft.MemberSet
 	for peer, result := range c.results {
-		if result.Differs == 0 && result.Equal >= index {
+		if result.confirms >= max(index, 1) {
 			agreeing |= members.Find(peer)
 		}
 	}
 	return agreeing != 0 && members.Quorum(agreeing|members.Find(c.Self))
 }
 
-// addConflict keeps a peer's digest that differs from this server's. It returns the peers that have sent the same
-// digest, and whether this is the first conflict at its index.
+// addConflict keeps a peer's objection. It returns the peers that have the same objection, and whether it is the first.
 func (c *Check) addConflict(d *PeerDigest, members *raft.Configuration) (agreeing raft.MemberSet, isNew bool) {
-	isNew = !slices.ContainsFunc(c.conflicting, func(other PeerDigest) bool { return other.Index == d.Index })
+	isNew = !slices.ContainsFunc(c.conflicting, func(other PeerDigest) bool { return other.IndexDigest == d.IndexDigest })
 	c.conflicting = append(c.conflicting, *d)
 	for _, other := range c.conflicting {
 		if other.IndexDigest == d.IndexDigest {
@@ -242,7 +271,15 @@ func (c *Check) addConflict(d *PeerDigest, members *raft.Configuration) (agreein
 	return agreeing, isNew
 }
 
-// incompatible reports whether one of two servers with these digests must be wrong.
-func (c *Check) incompatible(a, b Digest) bool {
-	return a.Commands != b.Commands || a.State != b.State || c.StableResponses && a.Responses != b.Responses
+// objection returns how another digest differs from this server's in the parts that can be compared. It is zero unless
+// the digests are incompatible. allResponses says that even responses from other builds must be equal.
+func (c *Check) objection(own, other *IndexDigest, allResponses bool) Digest {
+	by := Digest{Commands: other.Digest.Commands - own.Digest.Commands, State: other.Digest.State - own.Digest.State}
+	switch {
+	case allResponses:
+		by.Responses = other.Digest.Responses - own.Digest.Responses
+	case by == Digest{} && own.Recent.covers(&other.Recent):
+		by.Responses = other.Recent.Responses - own.Recent.Responses
+	}
+	return by
 }

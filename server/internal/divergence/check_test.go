@@ -57,7 +57,7 @@ func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 		if c.stopsAt != "" {
 			want = fmt.Errorf("server: %w at index %s. %s", ErrDiverged, c.stopsAt, howToReplace)
 		}
-		if fmt.Sprint(check.Err()) != fmt.Sprint(want) || do.StoreMajority != (want != nil) {
+		if fmt.Sprint(check.Err()) != fmt.Sprint(want) || (do.StoreMajority.Index != 0) != (want != nil) {
 			t.Errorf("%s: got %v and %+v, want %v", name, check.Err(), do, want)
 		}
 		if check.Disputed != c.disputed {
@@ -95,5 +95,62 @@ func TestANewDigestIsSentAtMostOnceASecond(t *testing.T) {
 		if got := check.NextToSend(start.Add(step.at)).Index; got != step.want || !check.Deadline().Equal(step.deadline) {
 			t.Errorf("at %v: got %d until %v, want %d until %v", step.at, got, check.Deadline(), step.want, step.deadline)
 		}
+	}
+}
+
+func TestResponsesCountOnlyIfTheSameBuildHasComputedThemSinceTheSameEntry(t *testing.T) {
+	for name, c := range map[string]struct {
+		recent Recent
+		stops  bool
+	}{
+		"the same build":       {Recent{Build: 1, Since: 1, Responses: 1}, true},
+		"a later start":        {Recent{Build: 1, Since: 4, Responses: 1}, true},
+		"before an upgrade":    {Recent{Build: 1, Since: 4}, false},
+		"before this start":    {Recent{Build: 1, Since: 0, Responses: 1}, false},
+		"another build":        {Recent{Build: 2, Since: 1, Responses: 1}, false},
+		"the previous release": {Recent{}, false},
+	} {
+		check := checkOfServer1()
+		check.Build = 1
+		check.Skip(1)
+		for id := raft.ID(2); id <= 3; id++ {
+			d := from(id, 6, Digest{Responses: uint64(id)})
+			d.Recent = c.recent
+			check.Receive(&d, &threeVoters)
+		}
+		if got := check.Err(); (got != nil) != c.stops {
+			t.Errorf("%s: got %v, want stopped = %t", name, got, c.stops)
+		}
+	}
+}
+
+func TestResponsesStayComparableHoweverManyEntriesFollow(t *testing.T) {
+	checks := [3]*Check{{Build: 1}, {Build: 1}, {Build: 1}}
+	now, last := time.Unix(0, 0), raft.Index(3*recentDigests*sparseDigests)
+	for index := raft.Index(1); index <= last; index++ {
+		for i, c := range checks {
+			d := Digest{Responses: uint64(i), Executed: uint64(index) + uint64(i)}
+			if i == 0 && index > last-50_000 {
+				d.Executed++
+			}
+			if int(index) > 100*i {
+				c.Record(IndexDigest{Index: index, Digest: d})
+			}
+		}
+		if index%10_000 != 0 {
+			continue
+		}
+		now = now.Add(SendInterval)
+		for i, c := range checks {
+			d := PeerDigest{threeVoters.Members[i], c.NextToSend(now)}
+			checks[(i+1)%3].Receive(&d, &threeVoters)
+			checks[(i+2)%3].Receive(&d, &threeVoters)
+		}
+		if got := checks[0].Err(); got != nil && index <= last-50_000 {
+			t.Fatalf("got %v, want no error before the responses differ", got)
+		}
+	}
+	if checks[0].Err() == nil || checks[1].Err() != nil || checks[2].Err() != nil {
+		t.Errorf("got %v, %v and %v, want only the first server to stop", checks[0].Err(), checks[1].Err(), checks[2].Err())
 	}
 }

@@ -2,6 +2,11 @@ package divergence
 
 import (
 	"encoding/binary"
+	"hash/crc32"
+	"io"
+	"os"
+	"runtime"
+	"sync"
 
 	hash "github.com/driftless-raft/driftless/internal/digest"
 	"github.com/driftless-raft/driftless/raft"
@@ -17,7 +22,48 @@ type Digest struct {
 	Responses uint64
 	// State is the state machine's own hash of its state if it is a statemachine.Digester, and otherwise 0.
 	State uint64
+	// Executed is a sum over the responses that the state machine has given in this process. It has no fixed start, and
+	// is neither stored nor sent: the difference between its values at two indexes is [Recent.Responses].
+	Executed uint64
 }
+
+// Recent covers responses that the sender's present process has computed. [Digest.Responses] can't do that, because it
+// is carried along in snapshots: once an upgrade has reworded a response, it differs forever.
+type Recent struct {
+	// Build identifies the code that has computed the responses, or is 0 if that is unknown: see [Build].
+	Build uint64
+	// Since is the entry after which the responses are covered. Servers of one build adopt the highest Since among
+	// them, which is where the last of them has started or loaded a snapshot.
+	Since raft.Index
+	// Responses is a hash of the responses after Since.
+	Responses uint64
+}
+
+// covers reports whether both servers must have the same Responses at one index.
+func (r *Recent) covers(other *Recent) bool {
+	return r.Build != 0 && r.Build == other.Build && r.Since == other.Since
+}
+
+// Build identifies the running executable together with a version of its state machine, or returns 0 if the executable
+// can't be read. Version numbers alone won't do, because an application need not raise any when it rewords a response.
+func Build(machineVersion uint32) uint64 { return executableHash() * (2*uint64(machineVersion) + 1) }
+
+var executableHash = sync.OnceValue(func() uint64 {
+	path := "/proc/self/exe" // It is the running file even after an upgrade has replaced the file under its name.
+	if runtime.GOOS != "linux" {
+		path, _ = os.Executable()
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer file.Close() //nolint:errcheck // nothing was written
+	sum := crc32.NewIEEE()
+	if _, err := io.Copy(sum, file); err != nil {
+		return 0
+	}
+	return uint64(sum.Sum32())
+})
 
 // digestBytes is the length of a digest in a frame, and StoredBytes is its length in a snapshot. A snapshot omits
 // [Digest.State], which the state machine computes again after loading.
@@ -26,10 +72,15 @@ const (
 	StoredBytes = 16
 )
 
-// Add mixes an applied command and its response into the digest. It leaves State to the caller.
-func (d *Digest) Add(index raft.Index, command, response []byte) {
+// Add mixes an applied command and its response into the digest. It leaves State to the caller. isExecuted is false if
+// the response comes from a table of sessions, where an earlier build may have stored it.
+func (d *Digest) Add(index raft.Index, command, response []byte, isExecuted bool) {
 	d.Commands = hash.Mix(hash.Mix(d.Commands, uint64(index)), hash.Of(command))
-	d.Responses = hash.Mix(d.Responses, hash.Of(response))
+	of := hash.Of(response)
+	d.Responses = hash.Mix(d.Responses, of)
+	if isExecuted {
+		d.Executed += hash.Mix(uint64(index), of)
+	}
 }
 
 // EncodeStored appends the [StoredBytes] bytes of the digest that a snapshot holds.
@@ -84,6 +135,16 @@ func (h *digestHistory) at(index raft.Index) (Digest, bool) {
 		return h.sparse[index/recentDigests%sparseDigests], true
 	}
 	return Digest{}, false
+}
+
+// rememberedFrom returns index if its digest is known, and otherwise a later index that peers will remember for long.
+func (h *digestHistory) rememberedFrom(index raft.Index) raft.Index {
+	index = max(index, h.first)
+	if _, known := h.at(index); known || index > h.last {
+		return index
+	}
+	index = max(index, h.last-min(h.last, recentDigests*sparseDigests/2))
+	return index + recentDigests - index%recentDigests
 }
 
 // nextToSend returns an index whose digest peers can compare soon. That is usually the last index. Under load it is a

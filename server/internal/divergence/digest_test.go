@@ -35,8 +35,8 @@ func TestDigestsAreKeptForRecentIndexesAndSomeEarlierOnes(t *testing.T) {
 func TestADigestShowsEachDifference(t *testing.T) {
 	of := func(index raft.Index, command, response string) Digest {
 		var d Digest
-		d.Add(index, []byte(command), []byte(response))
-		d.Add(10, []byte("next"), nil)
+		d.Add(index, []byte(command), []byte(response), true)
+		d.Add(10, []byte("next"), nil, true)
 		return d
 	}
 	same := of(1, "command", "response")
@@ -60,7 +60,7 @@ func BenchmarkDigest(b *testing.B) {
 	index := raft.Index(0)
 	for b.Loop() {
 		index++
-		d.Add(index, command, response)
+		d.Add(index, command, response, true)
 		h.add(index, d)
 	}
 }

@@ -11,6 +11,7 @@ import (
 type IndexDigest struct {
 	Index  raft.Index
 	Digest Digest
+	Recent Recent
 }
 
 // A PeerDigest is an IndexDigest that a peer has sent.
@@ -19,35 +20,42 @@ type PeerDigest struct {
 	IndexDigest
 }
 
-// Digests are sent in frames of FrameBytes bytes, to peers that speak protocol 2 or later. Numbers are little endian:
+// Digests are sent in frames of at most FrameBytes bytes. Numbers are little endian:
 //
 //	0  'C', 1, and the length in three bytes, as frames of package wire have it
 //	5  index
 //	13 digests: of the commands, the responses and the state
-//	37 CRC-32C of all preceding bytes
+//	37 the fields of [Recent], unless its Build is 0; never in a file, or before protocol 4
+//	…  CRC-32C of all preceding bytes
 const (
 	frameHeadBytes = 5
 	digestMagic    = 'C'
-	FrameBytes     = frameHeadBytes + 8 + digestBytes + 4
+	recentOffset   = frameHeadBytes + 8 + digestBytes
+	FrameBytes     = recentOffset + 24 + 4
 )
 
 // Encode returns the digest as a frame. It overwrites into from the start, and allocates if into is too small.
 func (c *IndexDigest) Encode(into []byte) []byte {
-	into = append(into[:0], digestMagic, 1, FrameBytes, 0, 0)
+	into = append(into[:0], digestMagic, 1, 0, 0, 0)
 	into = binary.LittleEndian.AppendUint64(into, uint64(c.Index))
 	into = binary.LittleEndian.AppendUint64(c.Digest.EncodeStored(into), c.Digest.State)
+	if c.Recent.Build != 0 {
+		into, _ = binary.Append(into, binary.LittleEndian, &c.Recent) // Its size is fixed.
+	}
+	into[2] = byte(len(into) + 4)
 	return binary.LittleEndian.AppendUint32(into, statemachine.Checksum(0, into))
 }
 
 // DecodeFrame decodes the frame of a digest. It returns nil if the frame is of another kind, or damaged.
 func DecodeFrame(frame []byte) *IndexDigest {
-	const end = FrameBytes - 4
-	if len(frame) != FrameBytes || frame[0] != digestMagic ||
+	end := len(frame) - 4
+	if end != recentOffset && len(frame) != FrameBytes || frame[0] != digestMagic ||
 		binary.LittleEndian.Uint32(frame[end:]) != statemachine.Checksum(0, frame[:end]) {
 		return nil
 	}
 	index := raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:]))
-	c := &IndexDigest{index, DecodeStored(frame[frameHeadBytes+8:])}
-	c.Digest.State = binary.LittleEndian.Uint64(frame[end-8:])
+	c := &IndexDigest{Index: index, Digest: DecodeStored(frame[frameHeadBytes+8:])}
+	c.Digest.State = binary.LittleEndian.Uint64(frame[recentOffset-8:])
+	_, _ = binary.Decode(frame[recentOffset:end], binary.LittleEndian, &c.Recent) // A short frame leaves it zero.
 	return c
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestADigestFrameHasItsFormatAndNoOtherFrameIsTakenForOne(t *testing.T) {
-	d := IndexDigest{1, Digest{2, 3, 4}}
+	d := IndexDigest{Index: 1, Digest: Digest{Commands: 2, Responses: 3, State: 4}}
 	body, _ := hex.DecodeString("4301290000" + "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000")
 	seal := func(body []byte) []byte {
 		return binary.LittleEndian.AppendUint32(bytes.Clone(body), statemachine.Checksum(0, body))
@@ -27,13 +27,24 @@ func TestADigestFrameHasItsFormatAndNoOtherFrameIsTakenForOne(t *testing.T) {
 	}
 }
 
+func TestTheRecentResponsesFollowTheDigestsInAFrame(t *testing.T) {
+	d := IndexDigest{Index: 1, Recent: Recent{Build: 5, Since: 6, Responses: 7}}
+	want, _ := hex.DecodeString("0500000000000000" + "0600000000000000" + "0700000000000000")
+	frame := d.Encode(nil)
+	if got := DecodeFrame(frame); got == nil || *got != d || int(frame[2]) != len(frame) || !bytes.HasPrefix(frame[37:], want) {
+		t.Errorf("got the frame %x, decoded as %+v, want %x in it", frame, got, want)
+	}
+}
+
 // FuzzIndexDigest decodes frames: a valid one is encoded as it was.
 func FuzzIndexDigest(f *testing.F) {
 	some := IndexDigest{Index: 1 << 40, Digest: Digest{Commands: 1, Responses: 2, State: 3}}
 	f.Add(some.Encode(nil))
+	some.Recent = Recent{Build: 4, Since: 5, Responses: 6}
+	f.Add(some.Encode(nil))
 	f.Add(some.Encode(nil)[:FrameBytes-1])
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		if c := DecodeFrame(frame); c != nil && !bytes.Equal(c.Encode(nil)[frameHeadBytes:FrameBytes-4], frame[frameHeadBytes:FrameBytes-4]) {
+		if c := DecodeFrame(frame); c != nil && !bytes.Equal(c.Encode(nil)[frameHeadBytes:recentOffset], frame[frameHeadBytes:recentOffset]) {
 			t.Errorf("%x is understood as %+v", frame, *c)
 		}
 	})
