@@ -264,3 +264,26 @@ func TestARetryThatGetsAResponseFromBeforeTheUpgradeStopsNoServer(t *testing.T) 
 		c.expectStopped(3*time.Second, 3)
 	})
 }
+
+// A silentAllocator has a digest, and its responses reveal nothing.
+type silentAllocator struct{ *allocator }
+
+func (a silentAllocator) Apply(index raft.Index, command []byte) []byte {
+	a.allocator.Apply(index, command)
+	return nil
+}
+
+func (a silentAllocator) Digest() uint64 { return uint64(a.last) + 1 }
+
+func TestServersCompareTheDigestOfAStateMachineWithinSessions(t *testing.T) {
+	wrap := func(a *allocator) statemachine.Machine { return inSessions(statemachine.Adapt(silentAllocator{a})) }
+	withAllocators(t, wrap, func(c *allocators) {
+		numbered := c.openSession()
+		c.propose(numbered(1, "next"))
+		c.compact(3)
+		c.run(3, 2)
+		c.expectStopped(time.Minute)
+		c.propose(numbered(2, "slip"))
+		c.expectStopped(3*time.Second, 3)
+	})
+}

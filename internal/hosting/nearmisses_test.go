@@ -69,7 +69,7 @@ func TestANearMissIsRefusedIfItLosesWritesAndOtherwiseWarnedOf(t *testing.T) {
 		"commits without a database": {&statemachine.Declared{Machine: second, CommitEachCommand: true}, refused},
 		"hidden sessions":            {statemachine.Declared{Machine: embedding{withTable(durable)}, Database: l}, refused},
 		"no machine":                 {statemachine.Declared{Database: l}, refused},
-		"a digest within sessions":   {withTable(new(digesting)), warned},
+		"a digest within sessions":   {withTable(new(digesting)), fine},
 	} {
 		got := fine
 		warnings, err := Describe(row.machine).Check()

@@ -190,5 +190,5 @@ func (m *Machine) Query(question []byte) []byte { return m.wrapped.Query(questio
 func (m *Machine) Sessions() int { return m.count }
 
 // Wrapped returns the state machine that was passed to [Machine.Format]. A server looks there for the methods of
-// [statemachine.Durable] and [statemachine.Versioned].
+// [statemachine.Durable], [statemachine.Versioned] and [statemachine.Digester].
 func (m *Machine) Wrapped() statemachine.Machine { return m.wrapped }

@@ -58,6 +58,8 @@ type Check struct {
 	Build uint64
 	// StableResponses is set if all builds must give the same responses.
 	StableResponses bool
+	// StateIsNew is set if releases up to 0.14.0 had 0 as the [Digest.State] of this state machine.
+	StateIsNew bool
 	// Disputed is the index of an incompatibility that no quorum has settled, or 0. [Check.Receive] updates it, and the
 	// caller keeps it across restarts.
 	Disputed raft.Index
@@ -117,7 +119,7 @@ func (c *Check) digestAt(index raft.Index) IndexDigest {
 	base, _ := c.history.at(min(c.since, index))
 	recent := Recent{Build: c.Build, Since: min(c.since, index), Responses: d.Executed - base.Executed}
 	d.Executed = 0
-	return IndexDigest{Index: index, Digest: d, Recent: recent}
+	return IndexDigest{Index: index, Digest: d, Recent: recent, StateIsNew: c.StateIsNew}
 }
 
 // Verify is called with this server's digest after each entry or snapshot, and reports whether the server has just
@@ -275,6 +277,9 @@ func (c *Check) addConflict(d *PeerDigest, members *raft.Configuration) (agreein
 // the digests are incompatible. allResponses says that even responses from other builds must be equal.
 func (c *Check) objection(own, other *IndexDigest, allResponses bool) Digest {
 	by := Digest{Commands: other.Digest.Commands - own.Digest.Commands, State: other.Digest.State - own.Digest.State}
+	if c.StateIsNew && other.Digest.State == 0 && other.Recent.Build == 0 {
+		by.State = 0
+	}
 	switch {
 	case allResponses:
 		by.Responses = other.Digest.Responses - own.Digest.Responses

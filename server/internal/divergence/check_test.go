@@ -154,3 +154,18 @@ func TestResponsesStayComparableHoweverManyEntriesFollow(t *testing.T) {
 		t.Errorf("got %v, %v and %v, want only the first server to stop", checks[0].Err(), checks[1].Err(), checks[2].Err())
 	}
 }
+
+func TestAStateThatThePreviousReleaseLeftOutIsNeitherContradictedNorDemanded(t *testing.T) {
+	for _, stateIsNew := range []bool{false, true} {
+		own := IndexDigest{Index: 6, Digest: Digest{Commands: 1, State: 2}}
+		running, restarted := &Check{Build: 1, StateIsNew: stateIsNew}, &Check{Build: 1, StateIsNew: stateIsNew}
+		running.Record(own)
+		for id := raft.ID(2); id <= 3; id++ {
+			running.Receive(new(from(id, 6, Digest{Commands: 1})), &threeVoters)
+		}
+		restarted.Unverified = IndexDigest{Index: 6, Digest: Digest{Commands: 1}}
+		if verified := restarted.Verify(own); verified != stateIsNew || (running.Err() == nil) != stateIsNew {
+			t.Errorf("got verified = %t and the error %v, want accepted = %t", verified, running.Err(), stateIsNew)
+		}
+	}
+}

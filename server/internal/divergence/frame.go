@@ -12,6 +12,17 @@ type IndexDigest struct {
 	Index  raft.Index
 	Digest Digest
 	Recent Recent
+	// StateIsNew is the sender's [Check.StateIsNew], and is not sent.
+	StateIsNew bool
+}
+
+// ForPreviousRelease returns the digest as a server of 0.14.0 would have it.
+func (c *IndexDigest) ForPreviousRelease() IndexDigest {
+	d := IndexDigest{Index: c.Index, Digest: c.Digest}
+	if c.StateIsNew {
+		d.Digest.State = 0
+	}
+	return d
 }
 
 // A PeerDigest is an IndexDigest that a peer has sent.
