@@ -332,3 +332,17 @@ func TestAnErrorThatIsANilPointerStopsNoServer(t *testing.T) {
 		t.Errorf("got %s", reply)
 	}
 }
+
+func BenchmarkApply(b *testing.B) {
+	type job struct {
+		ID   int
+		Work string
+		Tags []string
+		Due  time.Time
+	}
+	m := typed.New(new(Box[job]))
+	command := []byte(`{"Value":{"ID":7,"Work":"wash the dishes","Tags":["home"],"Due":"2027-03-25T12:00:00Z"}}`)
+	for b.Loop() {
+		m.Apply(1, command)
+	}
+}

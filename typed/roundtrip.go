@@ -133,6 +133,9 @@ func (c *comparison) compare(a, b reflect.Value) *changeError {
 		return c.compareParts(a, b)
 	}
 	if equal, tells := askIfEqual(a, b); tells {
+		if !equal && fixOffsets(b, map[any]bool{}) { // The method may tell a fixed offset from the local zone.
+			equal, _ = askIfEqual(a, b)
+		}
 		return changedIf(!equal)
 	}
 	outer := c.private
@@ -273,7 +276,7 @@ func isTime(t reflect.Type) bool {
 }
 
 // compareTimes rejects a time in a named zone, because JSON keeps only the offset. It accepts the local zone, which
-// [time.Now] returns, because package json itself decodes times into that zone.
+// [time.Now] returns, so that a client can send its time.
 func compareTimes(a, b reflect.Value) *changeError {
 	original, _ := reflect.TypeAssert[time.Time](a.Convert(reflect.TypeFor[time.Time]()))
 	decoded, _ := reflect.TypeAssert[time.Time](b.Convert(reflect.TypeFor[time.Time]()))
