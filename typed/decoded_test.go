@@ -86,7 +86,7 @@ func (g *guarded) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &g.total)
 }
 
-type lockedBook struct {
+type lockedTotal struct {
 	sync.Mutex `json:"-"`
 
 	Readers sync.RWMutex  `json:"-"`
@@ -115,7 +115,7 @@ func expectLoadWaits[T any](t *testing.T, state *Box[T], mutex sync.Locker, tota
 
 func TestLoadWaitsForEachMutexOfTheStateAndLeavesItInPlace(t *testing.T) {
 	for i := range 5 {
-		state := &Box[lockedBook]{lockedBook{Pointer: new(sync.Mutex), Cached: 1, Total: 1}}
+		state := &Box[lockedTotal]{lockedTotal{Pointer: new(sync.Mutex), Cached: 1, Total: 1}}
 		book := &state.Value
 		if i == 4 {
 			book.Pointer = &book.Mutex

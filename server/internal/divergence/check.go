@@ -68,8 +68,10 @@ type Check struct {
 	Unverified IndexDigest
 
 	history  digestHistory
-	since    raft.Index // It is this server's [Recent.Since], and never falls.
 	lastSent raft.Index
+	// These are this server's fields of [Recent]. since never falls.
+	since, hashedAt raft.Index
+	hash            uint64
 	// sendAt is the earliest time at which NextToSend returns another digest.
 	sendAt time.Time
 	// pending holds the peers' digests at indexes that are not applied here yet, at most one for each peer.
@@ -109,6 +111,11 @@ func (c *Check) ResultOf(peer raft.Member) Result { return c.results[peer] }
 // Record remembers this server's digest after it has applied an entry or loaded a snapshot.
 func (c *Check) Record(own IndexDigest) { c.history.add(own.Index, own.Digest) }
 
+// RecordHash remembers a hash of this server's whole state after the last entry, and makes another digest due.
+func (c *Check) RecordHash(hash uint64) {
+	c.hashedAt, c.hash, c.lastSent = c.history.last, hash, min(c.lastSent, c.history.last-1)
+}
+
 // Skip notes that the responses up to an index are not [Recent], as after this server has loaded a snapshot there.
 func (c *Check) Skip(index raft.Index) { c.since = max(c.since, index) }
 
@@ -117,7 +124,7 @@ func (c *Check) digestAt(index raft.Index) IndexDigest {
 	c.since = c.history.rememberedFrom(c.since)
 	d, _ := c.history.at(index)
 	base, _ := c.history.at(min(c.since, index))
-	recent := Recent{Build: c.Build, Since: min(c.since, index), Responses: d.Executed - base.Executed}
+	recent := Recent{Build: c.Build, Since: min(c.since, index), Responses: d.Executed - base.Executed, HashedAt: c.hashedAt, Hash: c.hash}
 	d.Executed = 0
 	return IndexDigest{Index: index, Digest: d, Recent: recent, StateIsNew: c.StateIsNew}
 }
@@ -208,6 +215,9 @@ func (c *Check) compare(d *PeerDigest, own IndexDigest, members *raft.Configurat
 	after := Result{Equal: max(before.Equal, d.Index)}
 	if differs {
 		after = Result{Equal: before.Equal, Differs: d.Index}
+		if after.Equal == d.Index { // Only the hash of the whole state has shown the difference, which may be much older.
+			after.Equal = 0
+		}
 	}
 	if !differs || !incompatible && own.Recent.covers(&d.Recent) {
 		after.confirms = max(before.confirms, d.Index)
@@ -241,6 +251,8 @@ func (c *Check) compare(d *PeerDigest, own IndexDigest, members *raft.Configurat
 		}
 		c.err = fmt.Errorf("server: %w at index %d%s. %s", ErrDiverged, d.Index, since, howToReplace)
 		do.StoreMajority = IndexDigest{Index: d.Index, Digest: d.Digest}
+		// Verify has no hash of the whole state. If that hash differs, this makes sure that no replay acquits the server.
+		do.StoreMajority.Digest.State = own.Digest.State + objection.State
 		if objection.Responses == 0 && !c.StableResponses {
 			do.StoreMajority.Digest.Responses = 0 // They may differ since an upgrade, so Verify must not demand them.
 		}
@@ -285,6 +297,9 @@ func (c *Check) objection(own, other *IndexDigest, allResponses bool) Digest {
 		by.Responses = other.Digest.Responses - own.Digest.Responses
 	case by == Digest{} && own.Recent.covers(&other.Recent):
 		by.Responses = other.Recent.Responses - own.Recent.Responses
+	}
+	if a, b := &own.Recent, &other.Recent; by == (Digest{}) && a.Build != 0 && a.Build == b.Build && a.HashedAt == b.HashedAt {
+		by.State = b.Hash - a.Hash
 	}
 	return by
 }

@@ -2,11 +2,6 @@ package divergence
 
 import (
 	"encoding/binary"
-	"hash/crc32"
-	"io"
-	"os"
-	"runtime"
-	"sync"
 
 	hash "github.com/driftless-raft/driftless/internal/digest"
 	"github.com/driftless-raft/driftless/raft"
@@ -30,40 +25,24 @@ type Digest struct {
 // Recent covers responses that the sender's present process has computed. [Digest.Responses] can't do that, because it
 // is carried along in snapshots: once an upgrade has reworded a response, it differs forever.
 type Recent struct {
-	// Build identifies the code that has computed the responses, or is 0 if that is unknown: see [Build].
+	// Build identifies the code that has computed the responses, or is 0 if that is unknown. It includes the
+	// executable, because an application need not raise any version number when it rewords a response.
 	Build uint64
 	// Since is the entry after which the responses are covered. Servers of one build adopt the highest Since among
 	// them, which is where the last of them has started or loaded a snapshot.
 	Since raft.Index
 	// Responses is a hash of the responses after Since.
 	Responses uint64
+	// Hash is the latest hash of the sender's whole state, which it has computed after the entry HashedAt. Both are 0
+	// unless the state machine is of package typed. Such a hash costs too much to compute after each entry.
+	HashedAt raft.Index
+	Hash     uint64
 }
 
 // covers reports whether both servers must have the same Responses at one index.
 func (r *Recent) covers(other *Recent) bool {
 	return r.Build != 0 && r.Build == other.Build && r.Since == other.Since
 }
-
-// Build identifies the running executable together with a version of its state machine, or returns 0 if the executable
-// can't be read. Version numbers alone won't do, because an application need not raise any when it rewords a response.
-func Build(machineVersion uint32) uint64 { return executableHash() * (2*uint64(machineVersion) + 1) }
-
-var executableHash = sync.OnceValue(func() uint64 {
-	path := "/proc/self/exe" // It is the running file even after an upgrade has replaced the file under its name.
-	if runtime.GOOS != "linux" {
-		path, _ = os.Executable()
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return 0
-	}
-	defer file.Close() //nolint:errcheck // nothing was written
-	sum := crc32.NewIEEE()
-	if _, err := io.Copy(sum, file); err != nil {
-		return 0
-	}
-	return uint64(sum.Sum32())
-})
 
 // digestBytes is the length of a digest in a frame, and StoredBytes is its length in a snapshot. A snapshot omits
 // [Digest.State], which the state machine computes again after loading.

@@ -42,7 +42,7 @@ const (
 	frameHeadBytes = 5
 	digestMagic    = 'C'
 	recentOffset   = frameHeadBytes + 8 + digestBytes
-	FrameBytes     = recentOffset + 24 + 4
+	FrameBytes     = recentOffset + 40 + 4
 )
 
 // Encode returns the digest as a frame. It overwrites into from the start, and allocates if into is too small.

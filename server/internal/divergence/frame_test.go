@@ -28,8 +28,8 @@ func TestADigestFrameHasItsFormatAndNoOtherFrameIsTakenForOne(t *testing.T) {
 }
 
 func TestTheRecentResponsesFollowTheDigestsInAFrame(t *testing.T) {
-	d := IndexDigest{Index: 1, Recent: Recent{Build: 5, Since: 6, Responses: 7}}
-	want, _ := hex.DecodeString("0500000000000000" + "0600000000000000" + "0700000000000000")
+	d := IndexDigest{Index: 1, Recent: Recent{Build: 5, Since: 6, Responses: 7, HashedAt: 8, Hash: 9}}
+	want, _ := hex.DecodeString("0500000000000000" + "0600000000000000" + "0700000000000000" + "0800000000000000" + "0900000000000000")
 	frame := d.Encode(nil)
 	if got := DecodeFrame(frame); got == nil || *got != d || int(frame[2]) != len(frame) || !bytes.HasPrefix(frame[37:], want) {
 		t.Errorf("got the frame %x, decoded as %+v, want %x in it", frame, got, want)
