@@ -127,7 +127,7 @@ func (c *allocators) openSession() func(sequence uint64, command string) string 
 	header := make([]byte, session.HeaderBytes)
 	_, id, _ := session.ParseResponse(c.propose(string(header[:session.PutOpen(header)])))
 	return func(sequence uint64, command string) string {
-		whole := append(header, command...) //nolint:gocritic // The header has no spare capacity.
+		whole := slices.Concat(header, []byte(command))
 		return string(whole[:session.PutCommand(whole, id, sequence, len(command))])
 	}
 }

@@ -22,7 +22,8 @@ func fixOffsets(v reflect.Value, seen map[any]bool) (changed bool) {
 			*at = at.In(time.FixedZone("", offset))
 		}
 	case t.Kind() == reflect.Struct:
-		for i := range v.NumField() { // A private reference is not followed, because it may lead out of the value.
+		for i := range v.NumField() { //nolint:modernize // The iterator allocates, and this runs for each command.
+			// A private reference is not followed, because it may lead out of the value.
 			if field := v.Field(i); field.CanInterface() || field.Kind() == reflect.Struct {
 				changed = fixOffsets(readable(field), seen) || changed
 			}
