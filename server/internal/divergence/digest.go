@@ -17,6 +17,31 @@ type Digest struct {
 	Responses uint64
 	// State is the state machine's own hash of its state if it is a statemachine.Digester, and otherwise 0.
 	State uint64
+	// Executed is a sum over the responses that the state machine has given in this process. It has no fixed start, and
+	// is neither stored nor sent: the difference between its values at two indexes is [Recent.Responses].
+	Executed uint64
+}
+
+// Recent covers responses that the sender's present process has computed. [Digest.Responses] can't do that, because it
+// is carried along in snapshots: once an upgrade has reworded a response, it differs forever.
+type Recent struct {
+	// Build identifies the code that has computed the responses, or is 0 if that is unknown. It includes the
+	// executable, because an application need not raise any version number when it rewords a response.
+	Build uint64
+	// Since is the entry after which the responses are covered. Servers of one build adopt the highest Since among
+	// them, which is where the last of them has started or loaded a snapshot.
+	Since raft.Index
+	// Responses is a hash of the responses after Since.
+	Responses uint64
+	// Hash is the latest hash of the sender's whole state, which it has computed after the entry HashedAt. Both are 0
+	// unless the state machine is of package typed. Such a hash costs too much to compute after each entry.
+	HashedAt raft.Index
+	Hash     uint64
+}
+
+// covers reports whether both servers must have the same Responses at one index.
+func (r *Recent) covers(other *Recent) bool {
+	return r.Build != 0 && r.Build == other.Build && r.Since == other.Since
 }
 
 // digestBytes is the length of a digest in a frame, and StoredBytes is its length in a snapshot. A snapshot omits
@@ -26,10 +51,15 @@ const (
 	StoredBytes = 16
 )
 
-// Add mixes an applied command and its response into the digest. It leaves State to the caller.
-func (d *Digest) Add(index raft.Index, command, response []byte) {
+// Add mixes an applied command and its response into the digest. It leaves State to the caller. isExecuted is false if
+// the response comes from a table of sessions, where an earlier build may have stored it.
+func (d *Digest) Add(index raft.Index, command, response []byte, isExecuted bool) {
 	d.Commands = hash.Mix(hash.Mix(d.Commands, uint64(index)), hash.Of(command))
-	d.Responses = hash.Mix(d.Responses, hash.Of(response))
+	of := hash.Of(response)
+	d.Responses = hash.Mix(d.Responses, of)
+	if isExecuted {
+		d.Executed += hash.Mix(uint64(index), of)
+	}
 }
 
 // EncodeStored appends the [StoredBytes] bytes of the digest that a snapshot holds.
@@ -84,6 +114,16 @@ func (h *digestHistory) at(index raft.Index) (Digest, bool) {
 		return h.sparse[index/recentDigests%sparseDigests], true
 	}
 	return Digest{}, false
+}
+
+// rememberedFrom returns index if its digest is known, and otherwise a later index that peers will remember for long.
+func (h *digestHistory) rememberedFrom(index raft.Index) raft.Index {
+	index = max(index, h.first)
+	if _, known := h.at(index); known || index > h.last {
+		return index
+	}
+	index = max(index, h.last-min(h.last, recentDigests*sparseDigests/2))
+	return index + recentDigests - index%recentDigests
 }
 
 // nextToSend returns an index whose digest peers can compare soon. That is usually the last index. Under load it is a

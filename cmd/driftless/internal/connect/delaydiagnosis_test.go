@@ -43,8 +43,9 @@ func TestACommandThatCreatesAClusterDoesNotReportEmptyServersAsAFault(t *testing
 	t.Parallel()
 	cause := causeOfDelay(&clusterview.Status{Cluster: wording.ClusterName(0)}, nil, 0)
 	creating := &Flags{Needs: Needs{NamedServers: []operator.Server{{ID: 1, Address: "a:1"}}}}
-	if notice := creating.delayNotice(cause); !strings.HasPrefix(notice, "checking") {
-		t.Errorf("bootstrap prints %q", notice)
+	creating.ShowSteps("checking")
+	if notice := creating.delayNotice(cause); notice != "" {
+		t.Errorf("got the notice %q beside the progress, want none", notice)
 	}
 	if notice := new(Flags).delayNotice(cause); !strings.Contains(notice, "no cluster") {
 		t.Errorf("other commands print %q", notice)
