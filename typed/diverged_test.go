@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"slices"
@@ -153,6 +154,34 @@ func TestTheStatesOfAClusterThatIsNeverIdleAreComparedToo(t *testing.T) {
 		}
 		c.expectStopped(0, c.loaded)
 	})
+}
+
+// A set is saved in the order of its map.
+type set map[string]bool
+
+func (s set) MarshalJSON() ([]byte, error) { return json.Marshal(slices.Collect(maps.Keys(s))) }
+
+func (s *set) UnmarshalJSON(text []byte) error {
+	var items []string
+	err := json.Unmarshal(text, &items)
+	*s = set{}
+	for _, item := range items {
+		(*s)[item] = true
+	}
+	return err
+}
+
+func TestTheOrderInWhichATypeSavesItsItemsIsNoDifference(t *testing.T) {
+	m := typed.New(&Box[set]{Value: set{"a": true, "b": true, "c": true}})
+	want := m.HashOfJSON()
+	for range 100 {
+		if got := m.HashOfJSON(); got != want {
+			t.Fatalf("got the hash %x, want %x as before", got, want)
+		}
+	}
+	if got := typed.New(&Box[set]{Value: set{"a": true, "b": true, "d": true}}).HashOfJSON(); got == want {
+		t.Errorf("got the hash %x for another item too, want another hash", got)
+	}
 }
 
 func TestWhatACommandOmitsIsZeroWhateverCameBefore(t *testing.T) {
