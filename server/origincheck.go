@@ -19,7 +19,8 @@ import (
 //     comes before its sender's messages, so such a server has neither voted for that peer nor received its state.
 //   - Otherwise the server takes over the founder's origin, so that a late member need not meet the founder itself.
 //
-// Raft is not involved, and the replicas agree without these checks.
+// Raft is not involved. The replicas of a custom state machine agree even without these checks, since all of them load
+// the founder's snapshot.
 type originCheck struct {
 	*replica
 

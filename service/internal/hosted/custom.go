@@ -82,7 +82,9 @@ func (t *responseTap) reply(response []byte) []byte {
 }
 
 // Freeze implements [statemachine.Freezer].
-func (t *responseTap) Freeze() statemachine.State { return sourcedState{statemachine.Freeze(t.Machine), t} }
+func (t *responseTap) Freeze() statemachine.State {
+	return sourcedState{statemachine.Freeze(t.Machine), t}
+}
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (t *responseTap) LoadFrom(from io.Reader) statemachine.Damage {

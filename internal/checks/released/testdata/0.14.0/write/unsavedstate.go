@@ -28,9 +28,12 @@ type unsavedText struct {
 	isFailing atomic.Bool
 }
 
-func (u *unsavedText) Apply(_ raft.Index, command []byte) []byte { u.text += string(command); return nil }
-func (u *unsavedText) Query([]byte) []byte                       { return []byte(u.text) }
-func (u *unsavedText) Restore(io.Reader) error                   { panic("there is no snapshot") }
+func (u *unsavedText) Apply(_ raft.Index, command []byte) []byte {
+	u.text += string(command)
+	return nil
+}
+func (u *unsavedText) Query([]byte) []byte     { return []byte(u.text) }
+func (u *unsavedText) Restore(io.Reader) error { panic("there is no snapshot") }
 
 func (u *unsavedText) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	if u.isFailing.Load() {
