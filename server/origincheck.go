@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -24,8 +25,8 @@ import (
 type originCheck struct {
 	*replica
 
-	// brought is the size of the state machine's state at the start, if that was still its initial state.
-	brought   firststate.Size
+	// brought describes the state machine's state at the start, if that was still its initial state.
+	brought   firststate.Report
 	hasWarned bool
 
 	refusal error     // If it is not nil, the server ignores its peers' messages.
@@ -49,14 +50,16 @@ func (o *originCheck) load() {
 	if !o.isCustom || !isEmpty && (!o.isOpen() || o.origin.IsFounders) {
 		return
 	}
-	// A state that can't be saved counts as unknown. It founds no cluster, and if it is a database, it is not replaced.
-	measured, err := firststate.Measure(o.applier.SaveProgram)
+	var err error
+	o.brought.Fingerprint, err = firststate.Measure(o.applier.SaveProgram)
 	hosting.ReportPanic(o.config.problems, err)
-	if err == nil {
-		o.brought = firststate.Size{Bytes: measured.Bytes, Filled: measured.Filled, Digest: o.applier.OwnDigest()}
+	if err != nil {
+		o.brought.Failure = cmp.Or(err.Error(), "an error without a text")
+	} else {
+		o.brought.Digest = o.applier.OwnDigest()
 	}
 	if !isEmpty {
-		o.origin.State = o.brought // The operator may have removed the data that was in the way.
+		o.origin.State = o.brought.Size // The operator may have removed the data that was in the way.
 	}
 }
 
@@ -92,6 +95,9 @@ func (o *originCheck) compare(h *peers.Handshake) {
 	o.refusal, o.stopAt = firststate.Check(o.origin, theirs), o.now.Add(o.config.ElectionTimeout)
 	switch isInitial := o.stored.Snapshot.Configuration.Find(h.Identity.Self) != 0; {
 	case o.refusal != nil:
+	case !o.origin.IsFounders && o.brought.Failure != "" && o.applier.HasDatabase():
+		// The size is unknown, and could not be compared later, when this server has stored the founder's snapshot.
+		o.refusal = fmt.Errorf("the database is left as it is, because %w", o.brought.CheckSaved("this server"))
 	case o.origin.IsFounders && isInitial && h.Newest < peers.FoundersProtocol:
 		// Such members could elect a leader without the founder's state.
 		o.refusal = fmt.Errorf("server %d runs an earlier release: create a cluster with one release on all servers", h.Identity.Self.ID)
@@ -125,5 +131,5 @@ func (o *originCheck) err() error {
 	return fmt.Errorf("server: %w", o.refusal)
 }
 
-// InitialState implements [hosting.Server].
-func (s ownedServer) InitialState() firststate.Size { return s.loop.originCheck.brought }
+// FirstState implements [hosting.Server].
+func (s ownedServer) FirstState() *firststate.Report { return &s.loop.originCheck.brought }

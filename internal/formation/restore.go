@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/firststate"
 )
 
 // Restore is [CreateOnce] for a cluster that begins with a backup, so the same backup continues an interrupted run. Each
@@ -24,8 +25,8 @@ func (r Restore) next(seen Observations) Step {
 		if status.GetTerm() == 1 { // Term 1 comes from the backup, and is not a sign of an election.
 			status.Term = 0
 		}
-		if status.GetInitialState() != nil { // The backup replaces the state of every server.
-			status.InitialState.Reset()
+		if seen.Servers[i].state().KnowsFounders { // The backup replaces the state of every server.
+			status.FirstState = new(firststate.Report).Encode()
 		}
 		seen.Servers[i].Status = status
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/meter"
 )
@@ -17,14 +18,15 @@ func (s *Session) followSnapshots(ctx context.Context, servers []Server) (stop f
 	ctx, end := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
+		var total uint64
 		for before := make([]uint64, len(servers)); environment.Sleep(ctx, 2*formation.RoundPause); {
 			all := s.statusOfAll(ctx, servers)
+			total = max(total, firststate.DecodeReport(all[0].GetFirstState()).Bytes) // A founder tells its size while it is empty.
 			for i, now := range all {
 				switch stored := now.GetSnapshotBytes(); {
 				case stored > 0 && stored != before[i]:
 					before[i] = stored
-					// The first server is the founder, if there is one.
-					s.report(meter.Bytes(stored, all[0].GetInitialState().GetBytes(), fmt.Sprint("stored by server ", servers[i].ID)))
+					s.report(meter.Bytes(stored, total, fmt.Sprint("stored by server ", servers[i].ID)))
 				case now.GetApplied()+1 < now.GetFirst():
 					s.report(meter.Step{Text: fmt.Sprintf("server %d loads the state", servers[i].ID)})
 				default:

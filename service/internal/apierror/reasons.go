@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -307,7 +308,7 @@ func ofServer(e *server.Error) error {
 		reason = protocol.LeaderChanged
 	case e.Code == raft.NotLeader && e.Leader == 0:
 		reason = protocol.NoLeader
-	case errors.Is(e.Err, datadir.ErrMoved):
+	case errors.Is(e.Err, datadir.ErrMoved), errors.Is(e.Err, firststate.ErrUnsaved):
 		// The reason must not be INTERNAL, after which callers assume that the server may have joined.
 		reason = protocol.BadMembers
 	case !known:

@@ -68,17 +68,20 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 	}
 }
 
-const causeNoCluster = "the servers belong to no cluster"
+const (
+	causeNoAnswer = "no server answers"
+	noResponse    = "no response from "
+)
 
 // causeOfDelay returns the condition in a cluster's status that keeps requests waiting, or "". Unless newVoter is 0, it
 // is the ID of a server that must catch up before the command can end.
 func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 	if err != nil {
-		return "no server answers"
+		return causeNoAnswer
 	}
 	switch quorum := now.Quorum(); {
 	case now.Cluster == wording.ClusterName(0):
-		return causeNoCluster
+		return "the servers belong to no cluster"
 	case now.Leader == 0 && len(now.Removed) > 0:
 		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
 	case quorum.Spare() < 0:
@@ -100,7 +103,7 @@ func describeMissing(now *clusterview.Status, missing []uint32) string {
 	if slices.ContainsFunc(now.Servers, responds) {
 		return "no writes are acknowledged by " + wording.Servers(missing) + "; see 'driftless cluster status'"
 	}
-	return "no response from " + wording.Servers(missing)
+	return noResponse + wording.Servers(missing)
 }
 
 // diagnoseWhileWaiting prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
@@ -135,8 +138,8 @@ func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
 
 // delayNotice returns what a slow command prints beside its progress, given the cause that was found.
 func (t *Flags) delayNotice(cause string) string {
-	// The command is about to create the cluster, so its absence is no problem.
-	if cause == causeNoCluster && len(t.NamedServers) > 0 {
+	// The command is creating the cluster, so it is no problem that the cluster is absent, or does not serve yet.
+	if len(t.NamedServers) > 0 && cause != causeNoAnswer && !strings.Contains(cause, noResponse) {
 		cause = ""
 	}
 	if cause != "" || t.Paged || t.Progress != nil {
