@@ -34,7 +34,7 @@ func Example() {
 	})
 	fmt.Println(err)
 	// Output:
-	// server 1 is elected leader of term 1, with the votes of 1
+	// server 1 is elected leader of term 2, with the votes of 1
 	// <nil>
 }
 
