@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -159,6 +161,31 @@ func TestARecoveredBackupHasTheFoundersData(t *testing.T) {
 		v.succeed(second.Read(v.within(time.Minute), raft.Linearizable, func() { got = restored.rows }))
 		if want := "old rows, new"; got != want {
 			v.Errorf("got the rows %q, want %q", got, want)
+		}
+	})
+}
+
+// Such a member has no vote yet, so no election timeout makes it forget its leader.
+func TestAMemberThatIsCutOffBeforeItHasTheStateNamesNoSilentLeader(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		v.Network.Impair(memhosts.Host(1), memhosts.Host(3), memnet.Impairment{ByteTime: 100 * time.Microsecond})
+		v.startInitial(1, strings.Repeat("r", 1<<20))
+		v.startInitial(2, "")
+		third, _ := v.startInitial(3, "")
+		namedLeader := func() raft.ID {
+			_, err := third.Propose(v.within(time.Minute), []byte("x"))
+			refusal, _ := errors.AsType[*server.Error](err)
+			return refusal.Leader
+		}
+		for v.statusOf(third).Leader.ID == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		before := namedLeader()
+		v.Network.Cut(memhosts.Host(1), memhosts.Host(3))
+		v.Network.Cut(memhosts.Host(2), memhosts.Host(3))
+		time.Sleep(time.Hour)
+		if after := namedLeader(); before != 1 || after != 0 {
+			v.Errorf("got the leaders %d and then %d, want 1 and then none", before, after)
 		}
 	})
 }

@@ -36,8 +36,8 @@ func (f *fault) rejoin(m *world.Machine) {
 		f.invite(m)
 		return
 	}
-	// Skip a server that has voted or acknowledged entries, because a second operator may have added it already.
-	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasVotedOrAcked() {
+	// Skip a server that has joined, because an interrupted command or a second operator may have added it already.
+	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasVotedOrAcked() && isEmpty(m) {
 		f.forgetRules(m)
 	}
 	byProgram := false
@@ -53,6 +53,11 @@ func (f *fault) rejoin(m *world.Machine) {
 		}
 		return err
 	})
+}
+
+func isEmpty(m *world.Machine) bool {
+	now, err := m.Status()
+	return err == nil && now.GetCluster() == 0
 }
 
 // forgetRules has the operator try to add a server that is configured without access rules, and fix its settings a while later.

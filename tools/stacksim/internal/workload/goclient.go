@@ -29,7 +29,8 @@ func (h *host) newLastingClient() *lastingClient {
 func (h *host) replaceIfRefused(c *lastingClient, err error) bool {
 	isRefused := reasonOf(err) == protocol.WrongCluster && h.world.Model.HasBegunEmptyAfter(c.createdIn)
 	if isRefused && c == h.client {
-		h.replaced, h.client = append(h.replaced, c), h.newLastingClient()
+		fresh := h.newLastingClient() // Another caller may replace the client meanwhile.
+		h.replaced, h.client = append(h.replaced, h.client), fresh
 	}
 	return isRefused
 }
