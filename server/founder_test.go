@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -42,7 +43,7 @@ func TestAnEmptyFounderAndAMemberWithDataRefuseEachOther(t *testing.T) {
 		if err := founder.Read(v.within(time.Minute), raft.Stale, func() {}); err == nil {
 			v.Error("got a read of the founder's state, want none")
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(slow.Pick(time.Minute, time.Hour))
 		v.wantStop(founder, "create a cluster of server 2 alone")
 		v.wantStop(member, "create a cluster of server 2 alone")
 		if machine.rows != "the only copy" {
@@ -60,7 +61,7 @@ func TestALateMemberIsComparedWithTheFoundersStateWithoutMeetingTheFounder(t *te
 			v.succeed(v.proposeAnywhere([]*server.Server{founder}, []byte(", new"), time.Minute, time.Second))
 			v.succeed(founder.Close(v.Context()))
 			late, machine := v.startInitial(3, rows)
-			time.Sleep(time.Hour)
+			time.Sleep(slow.Pick(time.Minute, time.Hour))
 			if wantRefusal {
 				v.wantStop(late, "create a cluster of server 3 alone")
 				v.statusOf(second)
@@ -102,7 +103,7 @@ func TestAMemberThatHasNotLoadedTheStateShowsNoCopyOfItsOwn(t *testing.T) {
 		v.startInitial(2, "ours")
 		cutOff, machine := v.startInitial(3, "mine")
 		v.succeed(v.proposeAnywhere([]*server.Server{founder}, []byte(", new"), time.Minute, time.Second))
-		time.Sleep(time.Hour)
+		time.Sleep(slow.Pick(time.Minute, time.Hour))
 		var got string
 		read := func() { got = machine.rows }
 		if cutOff.Read(v.within(time.Minute), raft.Stale, read) == nil || cutOff.ReadWithin(v.within(time.Minute), time.Hour, read) == nil {
@@ -136,7 +137,7 @@ func TestADatabaseThatCannotBeSavedIsNeverReplaced(t *testing.T) {
 		v.configure = func(c *server.Config) { c.JoinAs = 2 }
 		file := &rowFile{rows: "the only copy", records: map[string][]byte{}}
 		second := v.start(2, &uncopyableFile{rowsInFile{file: file}})
-		if err := first.Invite(v.within(time.Hour), 2, second.Address()); err == nil {
+		if err := first.Invite(v.within(slow.Pick(time.Minute, time.Hour)), 2, second.Address()); err == nil {
 			v.Error("got a success of Invite, want none")
 		}
 		v.wantStop(second, "the database is left as it is")
@@ -183,7 +184,7 @@ func TestAMemberThatIsCutOffBeforeItHasTheStateNamesNoSilentLeader(t *testing.T)
 		before := namedLeader()
 		v.Network.Cut(memhosts.Host(1), memhosts.Host(3))
 		v.Network.Cut(memhosts.Host(2), memhosts.Host(3))
-		time.Sleep(time.Hour)
+		time.Sleep(slow.Pick(time.Minute, time.Hour))
 		if after := namedLeader(); before != 1 || after != 0 {
 			v.Errorf("got the leaders %d and then %d, want 1 and then none", before, after)
 		}
