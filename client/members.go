@@ -21,7 +21,7 @@ func isBetterInformed(status, earlier *api.StatusResponse) bool {
 	switch {
 	case len(status.GetMembers()) == 0:
 		return false
-	case earlier == nil:
+	case earlier == nil, completes(status, earlier):
 		return true
 	}
 	return status.GetLeader() != 0 && (status.GetCommit() >= earlier.GetCommit() || status.GetLeader() == status.GetId())
@@ -146,4 +146,12 @@ func (s *server) askForMembers() bool {
 		s.suspect(askedAt)
 	}
 	return err == nil || errorOf(err).Reason != protocol.NotAllowed
+}
+
+// completes reports whether a status has addresses that an earlier one lacks. The first list of a new cluster may have none,
+// and a client whose only server is cut off must not wait for that server to have a leader again.
+func completes(status, earlier *api.StatusResponse) bool {
+	hasNoAddress := func(m *api.Member) bool { return m.GetClientAddress() == "" }
+	return slices.ContainsFunc(earlier.GetMembers(), hasNoAddress) && !slices.ContainsFunc(status.GetMembers(), hasNoAddress) &&
+		status.GetCommit() >= earlier.GetCommit()
 }
