@@ -54,6 +54,8 @@ type leadership struct {
 	readReplyOwed  MemberSet
 	timeoutNowOwed MemberSet
 
+	unfit MemberSet // the peers that could not serve as leader, according to [Driver.PeersUnfit]
+
 	timeoutNowSent bool   // TimeoutNow may have been sent in this term, which rules out lease reads
 	readWaiting    bool   // a read waits for the next heartbeat round to begin
 	fetching       bool   // at the last heartbeat timeout, the leader had a damaged entry to fetch from a peer
@@ -142,6 +144,8 @@ func (n *Node) Step(now Instant, in *Input, out *Effects) {
 		n.handleSnapshotChecked(in, out)
 	case PeerLost:
 		n.handlePeerLost(in)
+	case PeersUnfit:
+		n.handlePeersUnfit(in)
 	}
 	n.sendOwed(out)
 }

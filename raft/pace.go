@@ -82,19 +82,29 @@ func (n *Node) diskWait() Duration {
 // diskSlow reports whether the node has waited for an election timeout for its next write to complete.
 func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeout }
 
+// handlePeersUnfit records the peers that [Node.fitterVoters] leaves out.
+func (n *Node) handlePeersUnfit(in *Input) {
+	if n.role == Leader {
+		n.leadership.unfit = in.Unfit
+	}
+}
+
 // fitterVoters returns the voters whose disks are so much faster than the leader's disk that they should lead instead.
 // The set is empty until the leader has waited for its disk for an election timeout. If the wait has also reached
 // Settings.StallTimeout, which may be 0, any voter is better than the leader, and the set holds every slot.
+//
+// Either way, the set leaves out the peers that were reported as unfit. A transfer only helps if its target can serve
+// clients (§3.10). An unfit server with a fast disk would pass the leadership on at once, and then get it back.
 func (n *Node) fitterVoters() MemberSet {
 	wait := n.diskWait()
 	switch {
 	case wait < n.settings.ElectionTimeout:
 		return 0
 	case wait >= n.settings.StallTimeout:
-		return ^MemberSet(0)
+		return ^n.leadership.unfit
 	}
 	set := MemberSet(0)
-	for rest := n.config.Voters & n.inContact() &^ n.selfSlot; rest != 0; rest &= rest - 1 {
+	for rest := n.config.Voters & n.inContact() &^ n.selfSlot &^ n.leadership.unfit; rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); !n.peers[slot].full && fitterBy*n.Lag(slot) <= wait {
 			set |= 1 << slot
 		}

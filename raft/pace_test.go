@@ -41,6 +41,37 @@ func TestALeaderYieldsOnlyToAVoterWithAFasterDisk(t *testing.T) {
 	}
 }
 
+func TestALeaderWithASlowDiskPassesOverUnfitVoters(t *testing.T) {
+	const second, third = 1 << 1, 1 << 2 // These are the slots of servers 2 and 3.
+	for _, c := range []struct {
+		name    string
+		reports []raft.MemberSet
+		slow    []raft.ID
+		wait    raft.Duration
+		want    raft.ID
+	}{
+		{name: "one is unfit", reports: []raft.MemberSet{second}, slow: []raft.ID{1}, wait: 2 * timeout, want: 3},
+		{name: "all are unfit", reports: []raft.MemberSet{second | third}, slow: []raft.ID{1}, wait: 360 * stallTimeout, want: 1},
+		{name: "the fit one is slow", reports: []raft.MemberSet{second}, slow: []raft.ID{1, 3}, wait: stallTimeout - timeout, want: 1},
+		{name: "one has recovered", reports: []raft.MemberSet{second | third, third}, slow: []raft.ID{1}, wait: 2 * timeout, want: 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tc := newTestCluster(t, 3, tolerant)
+			leader := tc.elect(1)
+			for _, unfit := range c.reports {
+				leader.driver.PeersUnfit(unfit)
+			}
+			tc.slowDown(c.slow...)
+			leader.propose("a")
+			tc.runWhere(c.wait, cutOff())
+			got := leader.node().Leader().ID
+			tc.check(got == c.want, "got leader %d, want %d", got, c.want)
+			_, _, refusal := leader.driver.Propose(make([]raft.Entry, 1))
+			tc.check(refusal.Code != raft.Transferring, "got a transfer to server %d, want none", refusal.Node)
+		})
+	}
+}
+
 func TestAnElectionEndsHoweverLongAVoteTakes(t *testing.T) {
 	tc := newTestCluster(t, 2, tolerant)
 	tc.slowDown(2)

@@ -39,7 +39,7 @@ func (n *Node) Fields(v Visitor) {
 	})
 	visit(v, 64, 0, []*MemberSet{
 		&n.selfSlot, &e.requestsOwed, &e.votes, &l.commitOwed, &l.entriesOwed, &l.heartbeatOwed, &l.readReplyOwed, &l.timeoutNowOwed,
-		&e.preVotes,
+		&e.preVotes, &l.unfit,
 	})
 	visit(v, 80, 0, []*Duration{&s.ElectionTimeout, &s.Heartbeat, &e.timeout, &s.StallTimeout})
 	visit(v, 88, 0, []*Term{&n.term, &n.log.baseTerm})

@@ -37,6 +37,8 @@ const (
 	// PeerLost reports that Peer seems to be gone, so that a follower of Peer can start an election early. The report
 	// is only a hint, and may be wrong.
 	PeerLost
+	// PeersUnfit tells a leader that the members in Unfit could not serve as leader, and that all others could.
+	PeersUnfit
 )
 
 // Input is one event for [Node.Step], such as a message, a proposal or a completed write.
@@ -45,6 +47,7 @@ type Input struct {
 	Mode   ReadMode
 	Intact bool
 	Code   Code
+	Unfit  MemberSet
 	// Room is the storage's current free space and its first damaged entry. It is set for every kind of input.
 	Room Room
 	// Jitter is a random duration below Settings.ElectionTimeout, which the node uses if this step needs randomness, as

@@ -18,6 +18,7 @@ var inputNames = [...]string{
 	raft.Tick: "Tick", raft.Receive: "Receive", raft.Propose: "Propose", raft.Change: "Change",
 	raft.Transfer: "Transfer", raft.Read: "Read", raft.Failed: "Failed", raft.Persisted: "Persisted",
 	raft.EntriesSent: "Sent", raft.Compact: "Compact", raft.SnapshotChecked: "Checked", raft.PeerLost: "PeerLost",
+	raft.PeersUnfit: "PeersUnfit",
 }
 
 var writeNames = [...]string{

@@ -16,4 +16,5 @@ var listedCores = []listedCore{
 	{"88c34c9801544434", "on slow disks, elections timed out before the votes were durable and every leader stepped down, a learner that trailed by one round trip was never promoted, and a snapshot took one round trip for each chunk; the new rules apply if Settings.StallTimeout and Settings.ChunksInFlight are set"},
 	{"65bb14f593fa5952", "followers waited for an election timeout even when the leader's process was known to have ended; after the hint Driver.PeerLost, they now take turns to campaign at once"},
 	{"19cf77aecf94bec0", "the followers of a silent leader waited for up to two election timeouts, and the wait for a lease from before a restart with a shorter timeout also blocked leadership transfers; the new rules apply after Driver.HintAtSilence, which release 0.10.0 already has, and after Driver.HonorEarlierLease"},
+	{"19cf77aecf94bec0", "a leader with a slow disk handed over to a voter with a fast disk that could not serve clients, so the leadership circled; after Driver.PeersUnfit it passes over such voters"},
 }

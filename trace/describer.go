@@ -154,6 +154,8 @@ func (n *Describer) describeRequest(e *Event) {
 		n.addDetail("server %d is asked %s", e.Server, what)
 	case e.Input == "PeerLost":
 		n.add("server %d gets a hint that a peer is gone", e.Server)
+	case e.Input == "PeersUnfit":
+		n.addDetail("server %d learns which peers are unfit to lead", e.Server)
 	case e.Message != nil && e.Message.Kind == "TimeoutNow":
 		n.add("server %d is asked by server %d to campaign at once", e.Server, e.Message.From)
 	case e.Message != nil && e.Refusal != "":

@@ -3,6 +3,7 @@ package trace
 import (
 	"bytes"
 	"errors"
+	"os"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -99,6 +100,27 @@ func TestAJournalKeepsAHintAndItsPeer(t *testing.T) {
 	})
 	if err != nil || got != want {
 		t.Errorf("got a hint about %v and error %v, want one about %v", got, err, want)
+	}
+}
+
+func TestAJournalKeepsTheUnfitPeers(t *testing.T) {
+	const want = raft.MemberSet(0b110)
+	r, file := journalOf(t, 10, 0)
+	r.driver.PeersUnfit(want)
+	closeErr := r.journal.Close()
+	sample, err := os.ReadFile("testdata/unfit-peers.journal")
+	if err != nil || closeErr != nil {
+		t.Fatal(err, closeErr)
+	}
+	for name, journal := range map[string]*bytes.Buffer{"new": file, "stored": bytes.NewBuffer(sample)} {
+		var got raft.MemberSet
+		_, err := ReplayJournal(journal, func(_ *Replayed, in *raft.Input, _ *raft.Effects) bool {
+			got |= in.Unfit
+			return true
+		})
+		if err != nil || got != want {
+			t.Errorf("the %s journal: got the peers %b and error %v, want %b", name, got, err, want)
+		}
 	}
 }
 

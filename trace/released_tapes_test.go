@@ -2,6 +2,7 @@ package trace_test
 
 import (
 	"bytes"
+	"os"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/checks/released"
@@ -59,5 +60,19 @@ func TestReleasedTapesWithLaterOptionsAreReplayed(t *testing.T) {
 		if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
 			t.Errorf("%s: got the error %v, want a replay with events", name, err)
 		}
+	}
+}
+
+func TestAStoredTapeWithUnfitPeersIsReplayed(t *testing.T) {
+	sample, err := os.ReadFile("testdata/unfit-peers.tape")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tape, err := trace.ReadTape(bytes.NewReader(sample))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 || replayed.Options.UnfitPeers == 0 {
+		t.Errorf("got the error %v, want a replay with events and unfit peers", err)
 	}
 }

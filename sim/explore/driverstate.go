@@ -39,6 +39,7 @@ const (
 	fieldTimeout       = 82
 
 	fieldPreVotes   = 72
+	fieldUnfit      = 73
 	fieldSuccession = 95 // the node's phase in the election after a hint that its leader is gone, or 0 without a hint
 	fieldForced     = 98
 	fieldRetrying   = 108
@@ -66,7 +67,7 @@ var (
 	// fieldsMember is the range of the fields that hold a single member.
 	fieldsMember = [2]int{112, 116}
 	// fieldsSlots are the ranges of the fields that hold a set of slots.
-	fieldsSlots = [][2]int{{64, fieldPreVotes}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
+	fieldsSlots = [][2]int{{64, fieldUnfit}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
 	// fieldsBySlot are the fields that have an element, or a queue of elements, for each slot of a configuration. In
 	// the first five fields, the elements are values of type [raft.Member].
 	fieldsBySlot = []int{

@@ -151,6 +151,8 @@ func (c *codec) input(in *raft.Input) {
 		c.configuration(&in.Configuration)
 	case raft.Transfer, raft.PeerLost:
 		c.member(&in.Peer)
+	case raft.PeersUnfit:
+		number(c, &in.Unfit)
 	case raft.Read:
 		number(c, &in.Mode)
 	case raft.Failed:

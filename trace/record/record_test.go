@@ -35,7 +35,7 @@ func full(kind raft.InputKind) (*raft.Input, *raft.Effects) {
 }
 
 func TestTheLongestStepFitsAndIsReadAsItWas(t *testing.T) {
-	for kind := raft.Tick; kind <= raft.PeerLost; kind++ {
+	for kind := raft.Tick; kind <= raft.PeersUnfit; kind++ {
 		var r Recorder
 		var sink lastPiece
 		in, out := full(kind)

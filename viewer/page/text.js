@@ -47,7 +47,7 @@ const inputs = {
 	Tick: "time passes for", Propose: "a client proposes something to", Persisted: "a write is durable on", Sent: "a snapshot has left",
 	Change: "a membership change is requested from", Transfer: "a leadership transfer is requested from", Read: "a client reads from",
 	Compact: "a snapshot is taken on", Checked: "a storage check completes on", Failed: "the disk fails on",
-	PeerLost: "a hint that a peer is gone reaches",
+	PeerLost: "a hint that a peer is gone reaches", PeersUnfit: "the list of peers that are unfit to lead changes on",
 };
 
 /**

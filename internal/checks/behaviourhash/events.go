@@ -95,6 +95,8 @@ func (s *server) call(e event) {
 		s.refusal(s.driver.Transfer(s.servers[s.below(len(s.servers))].member))
 	case hint:
 		s.driver.PeerLost(s.driver.Node().Leader())
+	case unfitness:
+		s.driver.PeersUnfit(raft.MemberSet(s.below(1 << len(s.servers))))
 	case snapshot:
 		s.takeSnapshot()
 	case completion:

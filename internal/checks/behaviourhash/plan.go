@@ -45,6 +45,7 @@ const (
 	badMessage                  // a message that no correct peer has sent
 	probing                     // inputs are tried on copies of a node
 	hint                        // most servers are told that their leader is gone
+	unfitness                   // a leader is told that some peers are unfit to lead
 	events
 )
 
@@ -112,4 +113,7 @@ var plans = []plan{
 		name: "shorter timeouts", tolerant: true, changesTimeouts: true, voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20,
 		weights: with(map[event]int{crash: 20, transfer: 8, partition: 8, pause: 3, hint: 3}),
 	},
+	{name: "unfit peers", tolerant: true, voters: 3, runs: 10, steps: 4000, entries: 600, snapshotOdds: 20, weights: with(map[event]int{
+		completion: 2, slowness: 4, unfitness: 30,
+	})},
 }

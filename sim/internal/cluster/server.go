@@ -57,6 +57,9 @@ type LastState struct {
 	Checked       raft.Index // the last commit index that the invariants have checked
 	Configuration raft.Configuration
 	Configured    raft.Index // the index of the entry that holds Configuration
+
+	Unfit          raft.MemberSet // the peers that were last reported to this leader as unfit
+	TransferTarget raft.ID        // kept up to date only while Unfit is not empty
 }
 
 // Responsive reports whether the server is up and not paused.
@@ -403,6 +406,14 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	before.Role = n.Role()
 	before.Commit = n.Commit()
 	before.Last = n.Last()
+	if n.Role() != raft.Leader {
+		before.Unfit = 0
+	} else if in.Kind == raft.PeersUnfit {
+		before.Unfit = in.Unfit
+	}
+	if before.Unfit != 0 {
+		before.TransferTarget = s.TransferTarget()
+	}
 	if configuration, index := n.Configuration(); index != before.Configured || *configuration != before.Configuration {
 		before.Configuration = *configuration
 		before.Configured = index

@@ -61,6 +61,7 @@ var (
 	TrueHint             = NewRare("hint about a leader that is down")
 	FalseHint            = NewRare("hint about a leader that is up")
 	EarlierLeaseHonored  = NewRare("restart with a shorter election timeout")
+	UnfitVoterPassedOver = NewRare("handover while a peer is unfit")
 )
 
 // Counted lists the counters of [Counts] that are also reported as rare events, with their names in that report.

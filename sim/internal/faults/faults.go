@@ -143,6 +143,7 @@ var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.PermanentFailures }, (*Faults).loseServer},
 	{func(o *options.Options) uint32 { return o.FalseHints }, (*Faults).hintFalsely},
 	{func(o *options.Options) uint32 { return o.ShorterTimeouts }, (*Faults).shortenTimeouts},
+	{func(o *options.Options) uint32 { return o.UnfitPeers }, (*Faults).reportUnfitPeers},
 }
 
 // beginFault chooses a fault at random, according to the weights, and begins the fault.

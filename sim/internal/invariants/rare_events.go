@@ -158,7 +158,11 @@ func (c *Checker) countRareEventsInStep() {
 	case raft.Compact:
 		c.Evaluated[rules.AtRequest]++
 		c.countIn(inCompaction)
-	case raft.Tick, raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked, raft.PeerLost:
+	case raft.Tick:
+		if c.view.successorDespiteUnfitPeers() != 0 {
+			c.CountRare(coverage.UnfitVoterPassedOver)
+		}
+	case raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked, raft.PeerLost, raft.PeersUnfit:
 	}
 }
 

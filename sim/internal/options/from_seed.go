@@ -18,6 +18,7 @@ func FromSeed(seed uint64, nodes int) Options {
 	o.chooseSlowness(seed)
 	o.chooseHints(seed)
 	o.chooseShorterTimeouts(seed)
+	o.chooseUnfitPeers(seed)
 	o.fitCapacities()
 	return o
 }
@@ -61,6 +62,14 @@ func (o *Options) chooseShorterTimeouts(seed uint64) {
 	random := decisions.Random(runhash.Mix(seed, 0x73686f7274))
 	if random.Draw(12) == 0 && o.LeaseReads && !o.UnequalTimeouts {
 		o.ShorterTimeouts = uint32(pick(&random, 9, 27))
+	}
+}
+
+// chooseUnfitPeers lets some of the seeds whose disks may hang report unfit peers.
+func (o *Options) chooseUnfitPeers(seed uint64) {
+	random := decisions.Random(runhash.Mix(seed, 0x756e666974))
+	if random.Draw(6) == 0 && o.HungDisks > 0 {
+		o.UnfitPeers = uint32(pick(&random, 9, 27))
 	}
 }
 

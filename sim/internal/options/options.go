@@ -197,6 +197,9 @@ type Options struct {
 	// ShorterTimeouts is the weight of the fault in which followers restart with ElectionTimeout. If it is not 0, all
 	// servers begin with twice that timeout, regardless of UnequalTimeouts.
 	ShorterTimeouts uint32
+
+	// UnfitPeers is the weight of the fault in which the leader is told that some peers are unfit to lead, and its disk hangs.
+	UnfitPeers uint32
 }
 
 // String lists the kind of store and the options that are not zero.

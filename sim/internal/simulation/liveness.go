@@ -97,6 +97,9 @@ func (s *Simulation) healServer(server *cluster.Server) {
 	case server.Disk.Unrecoverable:
 		// The operator restarts the server, which then discovers the damage.
 		server.Crash()
+	case server.LastState.Unfit != 0:
+		server.Driver.PeersUnfit(0)
+		server.AfterDriverCall()
 	}
 }
 
