@@ -70,8 +70,8 @@ func (e *Error) Error() string {
 	if e.Unknown {
 		text = "it may or may not have happened"
 	}
-	// The words of BadConfiguration fit only a configuration that the core has refused, which has no other reason.
-	if e.Code != raft.OK && (e.Code != raft.BadConfiguration || e.Err == nil) {
+	// The words of these two codes fit only a configuration that the core has refused, which has no other reason.
+	if e.Code != raft.OK && (e.Code != raft.BadConfiguration && e.Code != raft.NotCaughtUp || e.Err == nil) {
 		text += ": " + e.Code.String()
 	}
 	if e.Err != nil {

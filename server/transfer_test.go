@@ -69,19 +69,11 @@ func TestCloseTransfersLeadership(t *testing.T) {
 }
 
 func TestANewLeaderHasATransferTarget(t *testing.T) {
-	self, deaf, heard, longer := raft.Member{ID: 1, Incarnation: 1}, raft.Member{ID: 2, Incarnation: 1}, raft.Member{ID: 3, Incarnation: 1}, raft.Member{ID: 4, Incarnation: 1}
-	status := Status{Identity: raft.Identity{Self: self}, Members: []MemberStatus{
-		{Member: self, Voter: true, Heard: true, Match: 9},
-		{Member: deaf, Voter: true, Match: 9},
-		{Member: heard, Voter: true, Heard: true}, // it has voted, and not told yet what it holds
-	}}
-	if target := status.TransferTarget(); target != heard {
-		t.Errorf("the target is %v, and not %v, the only other one that is heard", target, heard)
-	}
-	status.Members = append(status.Members, MemberStatus{Member: longer, Voter: true, Heard: true, Match: 1})
-	if target := status.TransferTarget(); target != longer {
-		t.Errorf("the target is %v, and not %v, whose log is longer", target, longer)
-	}
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.bootstrap("vvv")
+		s.elect()
+		s.Equal("before any log is known", s.currentMetrics().TransferTarget().ID, raft.ID(2))
+	})
 }
 
 func TestCloseTransfersLeadershipToAServerThatIsUp(t *testing.T) {

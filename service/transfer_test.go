@@ -2,16 +2,22 @@ package service_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -155,18 +161,49 @@ func TestAnIdleLeaderBeginsNoTransferToASilentVoter(t *testing.T) {
 	})
 }
 
-// The leader can't see this fault, because the target stores every entry.
-func TestATransferToAVoterWhoseStateMachineHangsHoldsUpFewWrites(t *testing.T) {
+func expectNotBegun(c *fixtures.Cluster, err error, because string) {
+	c.Helper()
+	failure, is := errors.AsType[*client.Error](err)
+	if !is || failure.Reason != protocol.NotCaughtUp || failure.Unknown || !strings.Contains(err.Error(), "has not begun, because "+because) {
+		c.Errorf("got %v, want %s because %s", err, protocol.NotCaughtUp, because)
+	}
+}
+
+func TestATransferThatHasNotBegunSaysWhy(t *testing.T) {
+	for name, want := range map[string]string{
+		"dead": "does not respond", "cut off": "does not respond", "full disk": "has a full log or disk",
+		"hung disk": "has not stored the latest entries", "syncs of six seconds": "has not stored the latest entries",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTransferTarget(t, func(c *fixtures.Cluster, target raft.ID) {
+				defer voterFaults[name](c, target)()
+				stop := keepWriting(c, 400*time.Millisecond)
+				time.Sleep(8 * time.Second)
+				want = fmt.Sprint("server ", target, " ", want)
+				expectNotBegun(c, <-startTransfer(c, target, 30*time.Second), want)
+
+				leader := c.Services[c.Leader()].Server()
+				err := leader.Transfer(c.Context(), raft.Member{ID: target, Incarnation: 100 + uint32(target)})
+				if refusal, _ := errors.AsType[*server.Error](err); fmt.Sprint(err) != "refused: "+want || refusal.Code != raft.NotCaughtUp {
+					c.Errorf("got %v from Server.Transfer, want a refusal because %s", err, want)
+				}
+				if heldUp := stop(); heldUp != 0 {
+					c.Errorf("writes were held up for %v, want 0", heldUp)
+				}
+			})
+		})
+	}
+}
+
+func TestATransferToAVoterWhoseStateMachineHangsHoldsUpNoWrites(t *testing.T) {
 	lasts := slow.Pick(3*time.Minute, time.Hour)
 	withTransferTarget(t, func(c *fixtures.Cluster, target raft.ID) {
 		fixtures.ConfigOf(c.Services[target]).Machine.(*hangingMachine).hang.Store(int64(lasts + 20*time.Second))
 		stop := keepWriting(c, 200*time.Millisecond)
 		time.Sleep(15 * time.Second)
-		if err := <-startTransfer(c, target, lasts); err == nil {
-			c.Error("the transfer has succeeded, want an error")
-		}
-		if heldUp := stop(); heldUp > 10*time.Second {
-			c.Errorf("writes were held up for %v of %v, want at most 10s", heldUp, lasts)
+		expectNotBegun(c, <-startTransfer(c, target, lasts), fmt.Sprint("server ", target, " has a state machine that hangs"))
+		if heldUp := stop(); heldUp != 0 {
+			c.Errorf("writes were held up for %v of %v, want 0", heldUp, lasts)
 		}
 		time.Sleep(10 * time.Second)
 	})

@@ -141,7 +141,8 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.NotCaughtUp, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The learner is behind, and has accepted no entries for 30 seconds. Check that the leader can reach it.",
+		"The learner has accepted no entries for 30 seconds, or the target of a leadership transfer is not ready. Check the " +
+			"server that the message names.",
 	},
 	{
 		protocol.NoQuorum, codes.FailedPrecondition, http.StatusConflict, 0,

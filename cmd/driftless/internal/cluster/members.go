@@ -78,7 +78,7 @@ func (r *removeCommand) Run(s cli.Streams) error {
 }
 
 type transferCommand struct {
-	To            uint32 `arg:"" optional:"" help:"ID of the new leader (default: the reachable voting follower with the longest log). While that server is silent or lags, the command waits, and writes continue."`
+	To            uint32 `arg:"" optional:"" help:"ID of the new leader (default: the voter that can take over fastest). While that server is silent, lags or can't serve, the command waits, and writes continue."`
 	connect.Flags `embed:""`
 }
 
