@@ -69,29 +69,3 @@ func TestTheAdviceForMissingAndTruncatedFilesWarnsOfOlderCopies(t *testing.T) {
 		})
 	}
 }
-
-func TestALeaderThatFindsItsSnapshotDamagedWhileSendingItWarnsOfOlderCopies(t *testing.T) {
-	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
-		leader, lagging := c.leader(ctx), c.follower(ctx)
-		lagging.crash()
-		snapshot, err := cutLog(ctx, leader)
-		if err != nil {
-			return err
-		}
-		image, err := leader.files.read(snapshot)
-		if err != nil {
-			return err
-		}
-		image[len(image)/2]++
-		if err := errors.Join(leader.files.write(snapshot, image), lagging.start(nil)); err != nil {
-			return err
-		}
-		select {
-		case <-leader.server.ended:
-			leader.up = false
-			return expectSafeAdvice(leader.server.Wait(), snapshot)
-		case <-time.After(time.Minute):
-			return errors.New("the leader has not noticed the damage")
-		}
-	})
-}

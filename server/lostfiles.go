@@ -1,8 +1,11 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,15 +19,16 @@ import (
 // lostFilesInterval is the shortest time between two listings of the directory.
 const lostFilesInterval = time.Second
 
-// lostFiles notices that someone has removed a file without which the server can't start again. The server itself does
-// not feel the loss, because it still has the file open, so the operator would otherwise find out only at the next
-// restart. lostFiles also notices that the path of the data directory no longer leads to the open directory, for
-// example because a volume was mounted over it, so that the next start would find other files.
+// lostFiles notices that someone has removed, emptied or cut short a file without which the server can't start again.
+// The server itself does not feel the loss, because it still has the file open and rarely reads it, so the operator
+// would otherwise find out only at the next restart. lostFiles also notices that the path of the data directory no
+// longer leads to the open directory, for example because a volume was mounted over it, so that the next start would
+// find other files.
 //
-// It lists the directory from time to time, and compares the number of files of each kind with what the log needs.
+// It lists the sizes of the needed files from time to time, and compares them with what the log expects.
 //
-//   - A loss is only reported, and the server continues with the open file. Stopping would lose the file's contents
-//     permanently, perhaps on all servers at once.
+//   - A loss is reported, and the server continues. Stopping would lose the state permanently, perhaps on all servers
+//     at once. A lost snapshot is replaced: see [snapshotDamage].
 //   - A listing never blocks the main loop, because the disk may hang. It runs in another goroutine, one listing at a
 //     time, and the loop is never woken just to begin a listing.
 //   - The log adds and removes files during a listing. So a file counts as lost only if it was needed both before and
@@ -32,26 +36,26 @@ const lostFilesInterval = time.Second
 type lostFiles struct {
 	*replica
 	background *backgroundTasks
-	snapshot   *snapshotTask
 
 	listedAt  time.Time
 	isListing bool
 	listed    atomic.Pointer[listing] // The goroutine leaves its result here.
-	needed    fileCounts              // These files were needed when the listing began.
-	suspected string                  // The previous listing lacked a file with this pattern, unless it is "".
+	needed    fileSizes               // These files were needed when the listing began.
+	found     fileSizes               // The previous listing has found these files.
+	suspected []string                // The previous listing lacked these files.
 	hadMoved  bool                    // The previous lookup found that the directory had moved.
 }
 
 // A listing is the result of one look at the data directory.
 type listing struct {
-	entries   []fs.DirEntry
+	found     fileSizes
 	err       error
 	hasMoved  bool
 	lookupErr error // If this error is not nil, hasMoved is unknown.
 }
 
-// fileCounts counts the files of each kind that a server needs in order to start.
-type fileCounts struct{ segments, snapshots, owners int }
+// fileSizes has the sizes of files in bytes, by their names.
+type fileSizes map[string]uint64
 
 // check evaluates a listing that has finished, and begins the next listing if it is due.
 func (l *lostFiles) check() {
@@ -61,75 +65,88 @@ func (l *lostFiles) check() {
 			l.reportMove(result.hasMoved)
 		}
 		if l.hadMoved {
-			l.report("") // The listing is of another directory, so it says nothing about this server's files.
-		} else if result.err == nil {
-			l.report(lacking(countFiles(result.entries), l.needed, l.neededFiles()))
+			l.report(nil) // The listing is of another directory, so it says nothing about this server's files.
+		} else if result.err == nil && result.lookupErr == nil {
+			l.found = withoutRegrowth(result.found, l.found)
+			l.report(lacking(l.found, l.needed, l.neededFiles()))
 		}
 	}
 	if l.isListing || l.now.Sub(l.listedAt) < lostFilesInterval {
 		return
 	}
 	l.listedAt, l.isListing, l.needed = l.now, true, l.neededFiles()
+	names := slices.Sorted(maps.Keys(l.needed))
 	l.background.tasks.Go(func() { // The disk may hang.
-		var result listing
-		result.entries, result.err = l.directory.List()
+		result := listing{found: fileSizes{}}
+		for _, name := range names {
+			if info, err := l.directory.Stat(name); err == nil {
+				result.found[name] = uint64(info.Size())
+			} else if !errors.Is(err, fs.ErrNotExist) {
+				result.err = err
+			}
+		}
 		result.hasMoved, result.lookupErr = l.directory.HasMoved()
 		l.listed.Store(&result)
 		l.background.events.signal()
 	})
 }
 
-func (l *lostFiles) neededFiles() (needed fileCounts) {
+func (l *lostFiles) neededFiles() fileSizes {
 	if !l.running {
-		return needed
+		return nil
 	}
-	segments, _ := l.log.Segments()
-	needed.segments = int(segments)
-	if l.snapshot.updateCompaction().Snapshot > 0 {
-		needed.snapshots = 1
+	needed := fileSizes{}
+	for file, bytes := range l.log.NeededFiles() {
+		needed[file.String()] = bytes
 	}
 	if l.applier.Kind() == hosting.Custom {
-		needed.owners = 1
+		needed[datadir.Owner] = uint64(len(hosting.Custom))
 	}
 	return needed
 }
 
-func countFiles(entries []fs.DirEntry) (found fileCounts) {
-	for _, entry := range entries {
-		switch file, isOfLog := wal.ParseFile(entry.Name()); {
-		case isOfLog && file.Kind == wal.SegmentFile:
-			found.segments++
-		case isOfLog && file.Kind == wal.SnapshotFile:
-			found.snapshots++
-		case entry.Name() == datadir.Owner:
-			found.owners++
+// withoutRegrowth lowers the size of each segment to its earlier size, and returns found. A segment that was cut short
+// grows again as the log writes to it, but what was cut off stays lost.
+func withoutRegrowth(found, earlier fileSizes) fileSizes {
+	for name, bytes := range earlier {
+		if file, _ := wal.ParseFile(name); file.Kind == wal.SegmentFile && bytes < found[name] {
+			found[name] = bytes
 		}
 	}
 	return found
 }
 
-// lacking returns the name pattern of a file that a listing has not found, although the file was needed both before and
-// after the listing. It returns "" if no file is missing.
-func lacking(found, before, after fileCounts) string {
-	switch {
-	case found.segments < min(before.segments, after.segments):
-		return "log-*"
-	case found.snapshots < min(before.snapshots, after.snapshots):
-		return "snapshot-*"
-	case found.owners < before.owners:
-		return datadir.Owner
+// lacking returns the sorted names of the files that a listing has not found in their full size, although they were
+// needed both before and after the listing.
+func lacking(found, before, after fileSizes) (lost []string) {
+	for name, bytes := range before {
+		if found[name] < min(bytes, after[name]) {
+			lost = append(lost, name)
+		}
 	}
-	return ""
+	slices.Sort(lost)
+	return lost
 }
 
-// report updates the problem of a lost file. It believes only two listings in a row, because a single listing may miss
-// a file that is being renamed.
-func (l *lostFiles) report(lost string) {
-	switch {
-	case lost == "":
+// report updates the problems of lost files. It believes only two listings in a row, because a single listing may miss
+// a file that is being moved back into place.
+func (l *lostFiles) report(lost []string) {
+	pattern := "" // A pattern lets the status show the losses of several servers as one.
+	for _, name := range lost {
+		switch file, _ := wal.ParseFile(name); {
+		case !slices.Contains(l.suspected, name):
+		case file.Kind == wal.SnapshotFile:
+			l.reportDamagedSnapshot(name, "removed or cut short")
+		case file.Kind == wal.SegmentFile:
+			pattern = "log-*"
+		case pattern == "":
+			pattern = name
+		}
+	}
+	if pattern == "" {
 		l.config.problems.Clear(problems.LostFile, "")
-	case lost == l.suspected:
-		l.config.problems.Set(problems.LostFile, "", l.directory.String(), lost)
+	} else {
+		l.config.problems.Set(problems.LostFile, "", l.directory.String(), pattern)
 	}
 	l.suspected = lost
 }

@@ -16,20 +16,20 @@ import (
 )
 
 func TestAFileIsLostOnlyIfItWasNeededThroughout(t *testing.T) {
-	all := fileCounts{segments: 2, snapshots: 1, owners: 1}
-	for _, test := range []struct {
-		found, before, after fileCounts
-		want                 string
+	both, one := fileSizes{"a": 10, "b": 10}, fileSizes{"a": 10}
+	for name, test := range map[string]struct {
+		found, before, after fileSizes
+		want                 []string
 	}{
-		{all, all, all, ""},
-		{fileCounts{1, 1, 1}, all, all, "log-*"},
-		{fileCounts{1, 1, 1}, all, fileCounts{1, 1, 1}, ""},
-		{fileCounts{2, 0, 1}, all, all, "snapshot-*"},
-		{fileCounts{2, 0, 1}, fileCounts{2, 0, 1}, all, ""},
-		{fileCounts{2, 1, 0}, all, all, "package"},
+		"whole":     {both, both, both, nil},
+		"longer":    {fileSizes{"a": 11}, one, one, nil},
+		"removed":   {nil, both, both, []string{"a", "b"}},
+		"cut short": {fileSizes{"a": 10, "b": 9}, both, both, []string{"b"}},
+		"compacted": {one, both, one, nil},
+		"created":   {fileSizes{"a": 10, "b": 0}, one, both, nil},
 	} {
-		if got := lacking(test.found, test.before, test.after); got != test.want {
-			t.Errorf("%+v: got %q", test, got)
+		if got := lacking(test.found, test.before, test.after); !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }

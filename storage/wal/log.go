@@ -9,9 +9,9 @@ import (
 // A Log is the durable log storage of one Raft node: its identity, hard state, log entries and current snapshot. It
 // implements [raft.Storage]. Create a Log with [Open], and do not copy it. A Log is not safe for concurrent use.
 //
-// No method waits for a write, because the [Executor] performs all writes. [Log.Entries], [Log.Chunk] and [Log.Reread]
-// may block while they read from [Files]. A Log has no Close method. To shut it down, call [Log.WriteEndMarker],
-// complete all operations, and then close the files.
+// No method waits for a write, because the [Executor] performs all writes. [Log.Entries], [Log.Chunk], [Log.TryChunk]
+// and [Log.Reread] may block while they read from [Files]. A Log has no Close method. To shut it down, call
+// [Log.WriteEndMarker], complete all operations, and then close the files.
 type Log struct {
 	contents
 	options  Options

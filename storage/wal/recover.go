@@ -34,6 +34,7 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 	}
 	l := &Log{options: options, files: files, executor: executor}
 	l.locations.restart(0)
+	l.foundBytes = map[File]uint64{}
 	l.oldest, l.newest, l.started, l.finished = 2, 1, 1, 1
 	l.salt, l.blockShift = options.Salt, uint8(bits.TrailingZeros32(options.BlockBytes))
 	r := &recovery{log: l, files: files, report: &Report{}}
@@ -136,6 +137,7 @@ func (r *recovery) load(file File) (s loadedFile, _ error) {
 	if size > fileBytesMax {
 		return s, &DamageError{file, 0, "at most 2 GiB", fmt.Sprintf("%d bytes", size)}
 	}
+	r.log.foundBytes[file] = size
 	s.content = make([]byte, size)
 	s.written = size
 	if sparse, is := r.files.(SparseFiles); is {

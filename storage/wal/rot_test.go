@@ -342,6 +342,22 @@ func TestASnapshotThatRotsIsNoticedWhenAllOfItWasRead(t *testing.T) {
 	}
 }
 
+func TestTryChunkReturnsTheDamageAndLeavesTheLogWorking(t *testing.T) {
+	r := written(t, true)
+	size := r.stored().Snapshot.Size
+	for file, bytes := range r.NeededFiles() {
+		onDisk, _ := r.disk.Size(file)
+		equal(t, "the size of "+file.String(), bytes, onDisk)
+		if file.Kind == wal.SnapshotFile {
+			r.disk.FlipBits(file, 3, 4)
+		}
+	}
+	chunk, found := r.TryChunk(0, uint32(size))
+	equal(t, "bytes", len(chunk), 0)
+	equal(t, "there is damage", found != nil, true)
+	equal(t, "the cause of a failure", r.Cause(), nil)
+}
+
 func TestARottenMarkerIsWrittenAgainFromTheLog(t *testing.T) {
 	sound := written(t, true)
 	want := sound.describe()

@@ -26,6 +26,9 @@ type segments struct {
 	allowedReserve uint32            // entries that may be written all the same
 	spare          uint64            // bytes of the disk to leave free when space is reserved, 0 if unknown
 
+	// foundBytes has the sizes of the segments that Open has found, since they may have been created with other options.
+	foundBytes map[File]uint64
+
 	salt       uint64
 	blockShift uint8
 
@@ -45,6 +48,7 @@ func (l *Log) reserve() {
 	}
 	l.retryReserve, l.reservedBefore = false, false
 	file := File{SegmentFile, uint64(l.segment) + 1}
+	delete(l.foundBytes, file)
 	steps := []Operation{
 		{Kind: Create, File: file},
 		{Kind: Allocate, File: file, Size: uint64(l.options.SegmentBytes), Spare: spare},
@@ -195,4 +199,20 @@ func (l *Log) Segments() (count uint32, bytes uint64) {
 		count++
 	}
 	return count, uint64(count) * uint64(l.options.SegmentBytes)
+}
+
+// NeededFiles returns the segments and the snapshot that the log relies on now, each with its size in bytes. It leaves out
+// the files that are still being created, and those that wait to be deleted. If a file is missing or shorter although the
+// log needed it both before and after you looked, something else has removed or truncated the file.
+func (l *Log) NeededFiles() map[File]uint64 {
+	needed := map[File]uint64{}
+	count, _ := l.Segments()
+	for i := range count {
+		file := File{SegmentFile, uint64(max(l.first, 1) + i)}
+		needed[file] = cmp.Or(l.foundBytes[file], uint64(l.options.SegmentBytes))
+	}
+	if m := l.present; m != nil && m.durable {
+		needed[m.file()] = m.snapshot.Size
+	}
+	return needed
 }

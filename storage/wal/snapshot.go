@@ -320,19 +320,27 @@ func (l *Log) handleSnapshotStep(m *snapshotFile, err error) {
 // can't be read, the log fails with a [*DamageError]. Chunk returns nil once the log has failed, and if there is no
 // snapshot.
 func (l *Log) Chunk(offset uint64, length uint32) []byte {
-	if l.present == nil || l.failure != raft.OK {
-		return nil
-	}
-	bytes, read := l.chunk(offset, length)
-	damage := l.present.verify(bytes, offset)
-	if !read {
-		damage = l.present.damage(unreadableBytes)
-	}
+	bytes, damage := l.TryChunk(offset, length)
 	if damage != nil {
 		l.fail(damage)
-		return nil
 	}
 	return bytes
+}
+
+// TryChunk is like [Log.Chunk], but returns the damage instead of any bytes, and the log keeps working. It is for a caller
+// that still has the state, and can replace the snapshot. Until it has done so, the log can't be opened again.
+func (l *Log) TryChunk(offset uint64, length uint32) ([]byte, *DamageError) {
+	if l.present == nil || l.failure != raft.OK {
+		return nil, nil
+	}
+	bytes, read := l.chunk(offset, length)
+	if !read {
+		return nil, l.present.damage(unreadableBytes)
+	}
+	if damage := l.present.verify(bytes, offset); damage != nil {
+		return nil, damage
+	}
+	return bytes, nil
 }
 
 // verify hashes the bytes that are read in order, and reports corruption at the end of the snapshot.

@@ -85,7 +85,7 @@ func checkDirectories(c *Status) (found []Finding) {
 		}
 		if c.canChangeMembers() {
 			f = f.advise(c.replacementOf(s.ID), mountStep,
-				"Check that its network reaches all other servers. Restart none of those meanwhile.",
+				"Check that its network reaches all other servers. Stop no healthy server meanwhile.",
 				"Only if its data is permanently lost, "+remedy)
 		}
 		found = append(found, f)

@@ -17,7 +17,8 @@ const (
 	recoveryCommand = "driftless cluster recover --help"
 )
 
-// checkLeader gives all advice for a cluster without a leader, whose members can't be changed.
+// checkLeader gives all advice for a cluster without a leader, whose members can't be changed. The exception is a
+// majority that answers but is stalled: see [Status.stalledMajority].
 func checkLeader(c *Status) []Finding {
 	switch quorum := c.Quorum(); {
 	case c.Leader == 0 && c.from.Own == nil && c.unfinishedJoin(c.Newest) != "":
@@ -57,13 +58,14 @@ func (c *Status) EmptiedMajority() []uint32 {
 }
 
 func (c *Status) noMajority(quorum Quorum) Finding {
-	left := quorum.Voters - len(quorum.Missing)
+	absent := c.absent(quorum)
+	left := quorum.Voters - len(absent)
 	f := Finding{Kind: NoMajority, Level: Failing}
 	f.Text = fmt.Sprintf("No majority: no writes. Only %d of %s %s.",
 		left, wording.Plural(quorum.Voters, "voter"), wording.Agree(left, "answers", "answer"))
 	emptied := c.EmptiedMajority()
 	if emptied == nil {
-		return f.advise(recoveryCommand, append(stepsToBringBack("A leader needs a majority of the voters", quorum.Missing),
+		return f.advise(recoveryCommand, append(stepsToBringBack(needsMajority, absent),
 			"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones.",
 			"Only if a majority is permanently lost, "+recoveryStep)...)
 	}
@@ -73,10 +75,34 @@ func (c *Status) noMajority(quorum Quorum) Finding {
 	if c.Term <= 1 && c.Newest.GetLast() < max(1, c.Newest.GetFirst()) {
 		steps = []string{"If the creation of this cluster was interrupted, run that command again."}
 	}
+	if silent := slices.DeleteFunc(absent, func(id uint32) bool { return slices.Contains(emptied, id) }); len(silent) > 0 {
+		steps = append(steps, needsMajority+": start "+wording.Servers(silent)+".")
+	}
 	return f.advise(recoveryCommand, append(steps,
 		"Check that the volume is mounted at "+wording.Servers(emptied)+", and restart each after you mount it. "+
 			"Nothing acknowledged is lost then.",
 		"No server can be replaced without a majority. Only if the data there is permanently lost, "+recoveryStep)...)
+}
+
+const needsMajority = "A leader needs a majority of the voters"
+
+// absent returns the voters that a quorum is missing, without those that answer, which nobody can start.
+func (c *Status) absent(quorum Quorum) []uint32 {
+	return c.idsOf(func(s *Server) bool { return s.Answer == nil && slices.Contains(quorum.Missing, s.ID) })
+}
+
+// stalledMajority completes the finding about stalled servers, if they leave the cluster without a majority. Bringing
+// back an absent voter ends that outage just as well as repairing a stalled one.
+func (c *Status) stalledMajority(f Finding) Finding {
+	f.Level = Failing
+	f.Text = "No majority can store writes. " + formatServers(f.Servers) +
+		wording.Agree(len(f.Servers), " acknowledges none.", " acknowledge none.")
+	const repair = "Writes continue once a majority has working links, and disks with space."
+	// With a leader, each absent voter has a finding with its own advice.
+	if absent := c.absent(c.Quorum()); len(absent) > 0 && !c.canChangeMembers() {
+		return f.advise("", append(stepsToBringBack(needsMajority, absent), repair)...)
+	}
+	return f.advise("", "Nothing acknowledged is lost. "+repair)
 }
 
 func stepsToBringBack(reason string, missing []uint32) []string {
@@ -89,13 +115,6 @@ func stepsToBringBack(reason string, missing []uint32) []string {
 
 func (c *Status) noElection(quorum Quorum) Finding {
 	f := Finding{Kind: NoLeader, Level: Failing, Text: "No leader: no writes, although a majority answers."}
-	if len(c.tooOld()) > 0 {
-		return f // checkReleases gives the advice.
-	}
-	if slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }) {
-		f.Advice = "Votes must be stored, so on slow disks an election takes several syncs."
-		return f
-	}
 	var peers []string
 	isChanging := false
 	for i := range c.Servers {
@@ -109,14 +128,20 @@ func (c *Status) noElection(quorum Quorum) Finding {
 			"their disks hang. Their logs say 'no link' and why.",
 		"If all addresses have changed, restart the servers with --peers " + strings.Join(peers, ",") + " as a flag.",
 	}
+	if len(c.tooOld()) > 0 {
+		steps = nil // checkReleases gives the advice for the servers that run.
+	} else if slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }) {
+		steps = []string{"Votes must be stored, so on slow disks an election takes several syncs."}
+	}
+	absent := slices.DeleteFunc(c.absent(quorum), func(id uint32) bool { return slices.Contains(c.tooOld(), id) })
 	switch {
-	case len(quorum.Missing) == 0:
+	case len(absent) == 0:
 		return f.advise("", steps...)
 	case !isChanging:
-		return f.advise("", append(steps, "It may be enough to start "+wording.Servers(quorum.Missing)+".")...)
+		return f.advise("", append(steps, stepsToBringBack("Another voter may be enough", absent)...)...)
 	}
 	// A status does not show which voters are new, and a membership change also needs a majority of the old voters
 	// (§4.3).
-	steps = append(steps, stepsToBringBack("An unfinished change of members may need more voters", quorum.Missing)...)
+	steps = append(steps, stepsToBringBack("An unfinished change of members may need more voters", absent)...)
 	return f.advise(recoveryCommand, append(steps, "Only if none of that helps, "+recoveryStep)...)
 }

@@ -8,6 +8,8 @@
 //   - Only [Poll] does I/O. A [Status] follows from the replies alone, so all who get the same replies agree.
 //   - An answer counts for a member only if it has that member's cluster, ID and incarnation. Its address proves nothing.
 //   - Every warning is a [Finding]. A new one is a function in the list of findings.go, and appears everywhere.
+//   - During an outage, the advice names each voter that is down. No advice forbids starting or repairing a server:
+//     it only warns against stopping a healthy one.
 //   - Advice names its steps in the order in which to try them. The operator of tools/stacksim has the same steps
 //     for each kind of finding.
 package clusterview

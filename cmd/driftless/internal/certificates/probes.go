@@ -87,7 +87,7 @@ func (p *probes) follow(own *x509.Certificate, trusted []*x509.Certificate) {
 }
 
 func (c *InUse) warningOf(v verdict, member *server.MemberStatus) string {
-	const consequence = ", so new connections between them fail: restart no server until "
+	const consequence = ", so new connections between them fail: stop no healthy server until "
 	switch {
 	case v == refusedThere:
 		return fmt.Sprintf("server %d refuses the certificate %s"+consequence+"it is valid, and that server trusts its CA",
