@@ -55,6 +55,11 @@ func (h *harmedCluster) expectToCatchUpWithin(limit time.Duration) {
 
 func TestAnIdleLeaderReplacesTheDamagedSnapshotThatAFollowerNeeds(t *testing.T) {
 	withFilesToHarm(t, 3, "store", func(h *harmedCluster) {
+		// With less room than for a whole message, the core would not keep a snapshot for the peer that is receiving it.
+		h.segmentBytes = 4 << 20
+		h.Restart(1)
+		time.Sleep(5 * time.Second)
+		fixtures.ExpectTransfer(h.Cluster, h.Leader(), 1, 1)
 		h.leaveBehind()
 		defer fixtures.ExpectSameTerm(h.Cluster)()
 		h.harm(1, flipped, h.names(1, "snapshot-*")...)
