@@ -111,7 +111,8 @@ func (h *harmedCluster) snapshot() {
 func (h *harmedCluster) expectAllWrites() {
 	h.Helper()
 	h.write(1)
-	ctx, from, got := fixtures.WithTimeout(h.Cluster, time.Minute), h.operator.Client, 0
+	ctx, from := fixtures.WithTimeout(h.Cluster, time.Minute), h.operator.Client
+	var got int
 	switch h.machine {
 	case "store":
 		page, err := from.Range(ctx, client.Range{})
@@ -258,7 +259,6 @@ func (k harmCase) choose(h *harmedCluster, id raft.ID) []string {
 	if len(segments) < 3 {
 		h.Fatalf("got the segments %q, want at least three", segments)
 	}
-	// A compacted segment is deleted at once, so the oldest is still needed.
 	at, isSegment := map[string]int{"oldest segment": 0, "current segment": len(segments) - 2, "next segment": len(segments) - 1}[k.files]
 	if isSegment {
 		return segments[at : at+1]
