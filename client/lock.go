@@ -155,7 +155,8 @@ func (l *Lock) Held() Condition { return Condition{Key: l.name, Revision: l.toke
 //   - The client has learned that the key was deleted or overwritten. The cause is ErrLockLost too.
 //   - [Lock.Unlock] or [Client.Close] was called.
 //
-// The context is independent of the one with which the lock was acquired.
+// The context is independent of the one with which the lock was acquired. Its Err method reads the clock, so it reports
+// the loss at once after the process was paused. A context that you derive from it does so only a moment later.
 func (l *Lock) Context() context.Context { return lockContext{l.context, l} }
 
 // A lockContext checks the clock in each call of Err, because after the process was paused, the holder's goroutine may

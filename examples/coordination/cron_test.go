@@ -3,6 +3,7 @@ package coordination
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // A runner runs a job once per period. RunOnce is a runner.
@@ -162,11 +165,53 @@ func TestTheLastPeriodIsRememberedAfterItsKeyHasExpired(t *testing.T) {
 func TestDeletingTheLastPeriodRunsTheJobAgain(t *testing.T) {
 	withClient(t, func(t *testing.T, c *client.Client) {
 		expectCalls(t, c, []call{{RunOnce, "january", true}})
-		if _, err := c.Transact(t.Context(), nil, client.Change{Key: "cron/done", Delete: true}); err != nil {
-			t.Fatal(err)
-		}
+		deleteLastPeriod(t, c)
 		expectCalls(t, c, []call{{RunOnce, "january", true}})
 	})
+}
+
+func TestDeletingTheLastPeriodRepeatsNoEarlierPeriod(t *testing.T) {
+	withClient(t, func(t *testing.T, c *client.Client) {
+		expectCalls(t, c, []call{{RunOnce, "january", true}, {RunOnce, "february", true}})
+		deleteLastPeriod(t, c)
+		expectCalls(t, c, []call{{RunOnce, "january", false}, {RunOnce, "february", true}, {RunOnce, "february", false}})
+	})
+}
+
+func deleteLastPeriod(t *testing.T, c *client.Client) {
+	t.Helper()
+	if _, err := c.Transact(t.Context(), nil, client.Change{Key: "cron/done", Delete: true}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAJobRunsOnceInAFullStore(t *testing.T) {
+	t.Parallel()
+	_, c := servicetest.New(t, func(config *service.Config) { config.QuotaBytes = 1 << 20 })
+	report := named("report")
+	expectCalls(t, c, []call{{RunOnce, "monday", true}, {report, "day 7", true}})
+	fill := func() {
+		for i, size := 0, 100<<10; size > 0; i++ {
+			if _, err := c.Put(t.Context(), fmt.Sprint("data/", size, "/", i), make([]byte, size)); isStoreFull(err) {
+				size /= 4
+			} else if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	fill()
+	for _, next := range []call{
+		{run: report, period: "day 8"},
+		{run: report, period: "day 9"},
+		{run: report, period: "day 10"}, // The label is longer than the last one.
+		{run: named("new"), period: "day 10"},
+	} {
+		expectCalls(t, c, []call{{next.run, next.period, true}, next, next})
+	}
+	expectCalls(t, c, []call{{report, "day 7", false}})
+	deleteLastPeriod(t, c)
+	fill()
+	expectCalls(t, c, []call{{RunOnce, "monday", true}, {RunOnce, "monday", false}})
 }
 
 func TestAPeriodMayBeLongerThanAKey(t *testing.T) {
