@@ -6,10 +6,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -37,6 +39,9 @@ var clientUses = map[string]func(*failoverCell){
 	"a steady writer":             (*failoverCell).writeSteadily,
 	"a rare writer":               (*failoverCell).writeRarely,
 	"a lock":                      (*failoverCell).holdLock,
+	"locks with a short deadline": (*failoverCell).lockHastily,
+	"reads beside slow loops":     (*failoverCell).readBesideSlowLoops,
+	"a hasty operator":            (*failoverCell).administerHastily,
 }
 
 // countedMark is put into the values whose copies a countedClient counts.
@@ -216,4 +221,49 @@ func (c *failoverCell) holdLock() {
 	c.strike()
 	time.Sleep(2 * ttl)
 	expect.Success(c, context.Cause(lock.Context()))
+}
+
+func (c *failoverCell) lockHastily() {
+	c.strike()
+	caller := hastyCaller{deadline: 700*time.Millisecond + 4*c.syncTime, pause: 100 * time.Millisecond}
+	caller.expectService(c.Cluster, c.within, c.lockAnother)
+}
+
+// lockAnother asks for a new lock each time, because an attempt that was given up may hold its lock for a moment.
+func (c *failoverCell) lockAnother(ctx context.Context) error {
+	return expect.ErrOf(c.through.Lock(ctx, fmt.Sprint("lock/", time.Now().UnixNano()), nil, time.Minute))
+}
+
+// administerHastily makes a request that only the leader serves, and that changes nothing in an up-to-date cluster.
+func (c *failoverCell) administerHastily() {
+	c.strike()
+	caller := hastyCaller{deadline: 150*time.Millisecond + 4*c.syncTime, pause: 300 * time.Millisecond}
+	caller.expectService(c.Cluster, c.within, func(ctx context.Context) error {
+		return c.through.Cluster(ctx, func(leader api.ClusterClient) error {
+			return expect.ErrOf(leader.FinalizeUpgrade(ctx, &api.FinalizeUpgradeRequest{}))
+		})
+	})
+}
+
+// readBesideSlowLoops has mirrors whose loops are busy elsewhere, so their changes pile up at 20 kB a second. There are three
+// mirrors, so that one of them is at a healthy server.
+func (c *failoverCell) readBesideSlowLoops() {
+	defer feed(c.Cluster, 20_000)()
+	ctx, cancel := context.WithCancel(c.Context())
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	defer cancel()
+	for range 3 {
+		loops.Go(func() {
+			for range c.through.Mirror(ctx, "feed") {
+				if time.Sleep(2 * time.Second); ctx.Err() != nil {
+					return
+				}
+			}
+		})
+		time.Sleep(2 * time.Second)
+	}
+	c.strike()
+	_, _, err := c.through.Get(fixtures.WithTimeout(c.Cluster, c.within), "a", client.Linearizable)
+	expect.Success(c, err)
 }

@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
@@ -194,6 +196,33 @@ func TestAWriterResendsNothingOverItsOnlyLinkToABusyFollower(t *testing.T) {
 		}
 		if got := through.marks.Load(); got != writes {
 			c.Errorf("got %d copies of the writes, want %d", got, writes)
+		}
+	})
+}
+
+// No member can forward to the address that the leader advertises, so only the configured address leads there. The manual
+// allows five seconds to reconnect to a server that has restarted, and five for the failover.
+func TestAClientReturnsToARestartedLeaderThatAdvertisesAWrongAddress(t *testing.T) {
+	advertiseWrongly := func(id raft.ID, config *service.Config) { config.Server.ClientAddress = memhosts.Address(20 + id) }
+	downtime := slow.Pick(time.Minute, time.Hour)
+	fixtures.WithCluster(t, 3, advertiseWrongly, func(c *fixtures.Cluster) {
+		addresses := []string{memhosts.Address(1), memhosts.Address(2), memhosts.Address(3)}
+		through := newCountedClient(c, addresses, func(address string) string { return address })
+		change(c, through.Client)
+		time.Sleep(10 * time.Second)
+		for range 3 {
+			restarted := c.Leader()%3 + 1
+			c.Kill(restarted)
+			time.Sleep(downtime + 1700*time.Millisecond)
+			c.Start(restarted)
+			time.Sleep(time.Second)
+			transfer := &api.TransferRequest{To: uint32(restarted)}
+			expect.Success(c, expect.ErrOf(c.Services[c.Leader()].Cluster().Transfer(c.Context(), transfer)))
+			ctx, cancel := context.WithTimeout(c.Context(), 2*failoverBound)
+			_, err := through.Put(ctx, "a", nil)
+			if cancel(); err != nil {
+				c.Fatalf("server %d: got %v, want a write", restarted, err)
+			}
 		}
 	})
 }

@@ -4,7 +4,9 @@ package service_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
@@ -124,5 +127,83 @@ func TestAHastyWriterLeavesAFrozenServerAfterVerySlowDisks(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// Each fault lasts, and begins either between two calls or while a call waits for a lock that is held.
+func TestAHastyLockerIsServedInTimeWhateverItsDeadline(t *testing.T) {
+	callers := append(slices.Clone(hastyCallers), hastyCaller{450 * time.Millisecond, time.Millisecond},
+		hastyCaller{1400 * time.Millisecond, time.Millisecond})
+	for _, name := range slow.Pick([]string{"the leader freezes"}, slices.Sorted(maps.Keys(clientFaults))) {
+		for _, caller := range callers {
+			for _, isWaiting := range []bool{false, true} {
+				t.Run(fmt.Sprint(name, "/", caller, "/waiting: ", isWaiting), func(t *testing.T) {
+					t.Parallel()
+					fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+						clientFaults[name].meet(c, func(cell *failoverCell) { cell.lockAfterFault(caller, isWaiting) })
+					})
+				})
+			}
+		}
+	}
+}
+
+func (c *failoverCell) lockAfterFault(caller hastyCaller, isWaiting bool) {
+	if isWaiting {
+		expect.Success(c, expect.ErrOf(c.NewClient().Lock(c.Ctx, "held", nil, time.Hour)))
+		ctx := fixtures.WithTimeout(c.Cluster, caller.deadline)
+		go func() { _, _ = c.through.Lock(ctx, "held", nil, time.Minute) }() // It can only time out.
+		time.Sleep(100 * time.Millisecond)
+	}
+	begun := time.Now()
+	c.strike()
+	if isWaiting {
+		time.Sleep(caller.deadline - 100*time.Millisecond)
+	}
+	caller.expectService(c.Cluster, c.within-time.Since(begun), c.lockAnother)
+}
+
+// A lock that is held, a link that is slower than the deadline, and a pause of all servers look alike to such a caller.
+func TestAHastyLockerThatIsNeverServedHasABoundedCost(t *testing.T) {
+	const joinBytes, statusBytes = 60, 40 // These are what the requests for a place in the queue and for a status take.
+	for name, row := range map[string]struct {
+		link         memnet.Impairment
+		bytesPerCall int64
+	}{
+		"the lock is held":       {bytesPerCall: joinBytes},
+		"the link is slow":       {link: memnet.Impairment{Delay: 150 * time.Millisecond}, bytesPerCall: joinBytes + statusBytes},
+		"all servers are silent": {link: memnet.Impairment{Cut: true}, bytesPerCall: joinBytes + statusBytes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+				cell := &failoverCell{Cluster: c, through: clientOfMembers(c)}
+				expect.Success(c, expect.ErrOf(c.NewClient().Lock(c.Ctx, "held", nil, time.Hour)))
+				change(c, cell.through.Client)
+				time.Sleep(10 * time.Second) // The client connects to all members.
+				opened, written := cell.through.opened.Load(), cell.through.written.Load()
+				impairClientLinks(c, row.link)
+				lasts, calls := slow.Pick(time.Minute, time.Hour), int64(0)
+				for end := time.Now().Add(lasts); time.Now().Before(end); calls++ {
+					ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
+					_, err := cell.through.Lock(ctx, "held", nil, time.Minute)
+					if cancel(); !errors.Is(err, context.DeadlineExceeded) {
+						c.Fatalf("got %v, want a timeout", err)
+					}
+					time.Sleep(300 * time.Millisecond)
+				}
+				if got := (cell.through.written.Load() - written) / calls; got > row.bytesPerCall {
+					c.Errorf("got %d bytes for each call, want at most %d", got, row.bytesPerCall)
+				}
+				// After half an hour without a call, gRPC closes the connections to the two followers, and the client reopens them.
+				if got, most := cell.through.opened.Load()-opened, 2*int64(lasts/(30*time.Minute)); got > most {
+					c.Errorf("got %d new connections, want at most %d", got, most)
+				}
+				c.Network.Heal()
+				ctx, cancel := context.WithTimeout(c.Context(), 3*failoverBound)
+				defer cancel()
+				expect.Success(c, cell.lockAnother(ctx))
+			})
+		})
 	}
 }
