@@ -26,7 +26,7 @@ func TestOnlyAStreamThatIsServedAfterAResponseWasDueEndsTheWaitForIt(t *testing.
 			a := f.serverOf(f.client("a"), "a")
 			a.isBalanced.Store(true)
 			var hasEnded atomic.Bool
-			defer stall{over: a.direct()}.endOnBetterWay(f.ctx, due, func() { hasEnded.Store(true) })()
+			defer stall{over: a.direct()}.endOnBetterWay(f.ctx, due, func(*Error) { hasEnded.Store(true) })()
 			time.Sleep(servedAfter)
 			a.link().servedAt.Store(new(time.Now()))
 			time.Sleep(5 * time.Second)
