@@ -1,6 +1,7 @@
 package port
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync"
@@ -20,12 +21,17 @@ type connectionLimit struct {
 	// openMax is 0 if there is no limit.
 	openMax int64
 	open    atomic.Int64
+	// Calling closeAll ends the context closing, which closes every connection.
+	closing  context.Context
+	closeAll context.CancelFunc
 }
 
 // newConnectionLimit returns the limit for a process that may have the given number of open files. If that number is 0,
 // connections are not limited.
 func newConnectionLimit(files uint64) *connectionLimit {
-	return &connectionLimit{openMax: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
+	l := &connectionLimit{openMax: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
+	l.closing, l.closeAll = context.WithCancel(context.Background())
+	return l
 }
 
 // admit returns a wrapper that counts a connection until it is closed. If there are too many connections, admit closes
@@ -35,7 +41,8 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 		l.open.Add(-1)
 		return nil, errors.Join(errTooManyConnections, connection.Close())
 	}
-	return &countedConnection{Conn: connection, limit: l}, nil
+	forget := context.AfterFunc(l.closing, func() { _ = connection.Close() })
+	return &countedConnection{Conn: connection, limit: l, forget: forget}, nil
 }
 
 // A countedConnection counts towards a [connectionLimit] until it is first closed.
@@ -43,6 +50,7 @@ type countedConnection struct {
 	net.Conn
 	limit   *connectionLimit
 	closing sync.Once
+	forget  func() bool // It takes the connection out of the reach of closeAll.
 }
 
 // NetConn returns the wrapped connection.
@@ -51,5 +59,6 @@ func (c *countedConnection) NetConn() net.Conn { return c.Conn }
 // Close implements [net.Conn].
 func (c *countedConnection) Close() error {
 	c.closing.Do(func() { c.limit.open.Add(-1) })
+	c.forget()
 	return c.Conn.Close()
 }

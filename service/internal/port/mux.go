@@ -88,6 +88,10 @@ func (m *Mux) HTTP() net.Listener { return m.http }
 // OpenConnections returns the number of accepted connections that have not been closed yet.
 func (m *Mux) OpenConnections() int64 { return m.limit.open.Load() }
 
+// CloseConnections closes all connections in the background, including those that were handed over. A gRPC server can't
+// do that for a connection whose HTTP/2 handshake is incomplete, and does not stop before that handshake has timed out.
+func (m *Mux) CloseConnections() { m.limit.closeAll() }
+
 // withProtocols returns a copy of TLS settings that offers the supported protocols. So do the settings that the copy
 // chooses for individual clients.
 func withProtocols(settings *tls.Config) *tls.Config {
