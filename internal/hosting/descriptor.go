@@ -54,6 +54,9 @@ type Descriptor struct {
 	// compare and store only that response.
 	Reply func(response []byte) []byte
 
+	// InSessions, unless nil, turns a frozen state of Program into one of Machine, with the present sessions.
+	InSessions func(program Frozen) Frozen
+
 	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
 	// cluster begins, and otherwise 0.
 	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage
@@ -93,6 +96,18 @@ func (d *Descriptor) Executes(command []byte) bool {
 	inner, _ := d.Sessions.Unwrap(command)
 	_, isFresh := (&SessionBatch{Table: d.Program.table}).Add(inner)
 	return isFresh
+}
+
+// FreezeWhole captures the sessions and the inner state machine in one state, as versions 1 and 2 of a snapshot hold
+// them. A streamed state has no length in those versions either, because every supported binary can read such a frame.
+func (d *Descriptor) FreezeWhole() Frozen {
+	switch {
+	case d.Program.Streaming == nil:
+		return freezeMeasured(d.Machine)
+	case d.InSessions == nil:
+		return d.Program.Freeze()
+	}
+	return d.InSessions(d.Program.Freeze())
 }
 
 // LoadWhole replaces the state of the sessions and of the inner state machine, from a snapshot that holds both. The

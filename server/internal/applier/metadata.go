@@ -26,6 +26,3 @@ type Metadata struct {
 	// later version of the application might apply those commands differently.
 	Replayed raft.Index
 }
-
-// StreamsSnapshots reports whether the feature level allows a snapshot whose length is not known in advance.
-func (m *Metadata) StreamsSnapshots() bool { return m.format() == &stateFormat }

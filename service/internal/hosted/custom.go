@@ -16,6 +16,9 @@ import (
 // MiB. The limit must be the same on all servers, because it decides when a session is evicted.
 const CustomSessionsMax = 1 << 13
 
+// sessionsFormat is the frame in which package session saves its table and the wrapped state.
+var sessionsFormat = statemachine.Format{Name: [4]byte{'s', 'e', 's', 's'}, Version: 1}
+
 // A Custom hosts an application's state machine, service.Config.Machine, inside a table of sessions. A server with a
 // Custom sets the field "program" in its status.
 type Custom struct {
@@ -36,6 +39,9 @@ func NewCustom(inner statemachine.Machine) *Custom {
 	}, &m.tap)
 	m.Descriptor = hosting.Descriptor{
 		Machine: m, Kind: hosting.Custom, Program: program, Sessions: m, HeaderBytes: HeaderBytes, Reply: m.tap.reply,
+		InSessions: func(program hosting.Frozen) hosting.Frozen {
+			return program.Framed(&sessionsFormat, m.AppendTable(nil))
+		},
 	}
 	return m
 }
