@@ -7,6 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -22,7 +23,7 @@ func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 	if at < 0 {
 		return meter.Step{Text: fmt.Sprintf("waiting for the leader to add server %d", id)}
 	}
-	if own := cluster.Servers[at].Answer; own.GetApplied()+1 < own.GetFirst() {
+	if own := cluster.Servers[at].Answer; operator.IsLoading(own) {
 		return meter.Step{Text: fmt.Sprintf("server %d is loading a snapshot", id)}
 	} else if cluster.Servers[at].Lag != "" {
 		return meter.Bytes(own.GetSnapshotBytes(), cluster.StoredBytes, fmt.Sprint("of a snapshot received by server ", id))
