@@ -79,7 +79,7 @@ func (o *originCheck) isOpen() bool {
 		return false
 	}
 	o.log.Stored(&o.stored)
-	return o.stored.Last == o.stored.Snapshot.Index && o.stored.Snapshot.Term <= foundingTerm
+	return o.stored.Last == o.stored.Snapshot.Index && o.stored.Snapshot.Term <= firststate.FoundingTerm
 }
 
 // meet compares a peer's origin with this server's own.

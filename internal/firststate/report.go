@@ -7,6 +7,14 @@ import (
 	"fmt"
 )
 
+const (
+	// FoundingIndex is the index of the snapshot in which the founder of a custom state machine's cluster saves its state.
+	// Only a later entry proves that a quorum holds that state.
+	FoundingIndex = 1
+	// FoundingTerm is the term of that snapshot, and of a restored backup. So the first leader has a later term.
+	FoundingTerm = 1
+)
+
 // ErrUnsaved is part of the error if no cluster is created because a state machine can't take a snapshot.
 var ErrUnsaved = errors.New("can't be saved")
 
