@@ -110,3 +110,15 @@ func TestInvalidFramesAreNotReportedAsMessages(t *testing.T) {
 		}
 	}
 }
+
+func FuzzTheSameMessagesAreReportedHoweverTheBytesAreSplit(f *testing.F) {
+	f.Add(slices.Concat(frameOf(dataFrame, 0, 3, messageOf(7)), frameOf(dataFrame, paddedFlag, 5, []byte{2}, messageOf(4), []byte{0, 0})), byte(2))
+	f.Fuzz(func(t *testing.T, incoming []byte, pieceBytes byte) {
+		whole, split := newFollowedConnection(len(incoming)+1), newFollowedConnection(int(pieceBytes)+1)
+		whole.arrive(incoming)
+		split.arrive(incoming)
+		if !slices.Equal(split.lengths, whole.lengths) {
+			t.Errorf("got the messages %v in pieces, want %v as in one read", split.lengths, whole.lengths)
+		}
+	})
+}
