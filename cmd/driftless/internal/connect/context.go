@@ -234,3 +234,13 @@ func (c *Context) CertificateWarnings() []string {
 	}
 	return certificates.Set{{Reloader: reloader, File: c.Certificate, AuthorityFile: c.CA, Use: certificates.OfClient}}.Warnings()
 }
+
+// connectToFastest waits until any server of a pinned context has answered. The client prefers an address that is connected,
+// so the command does not begin at a frozen server, which it would leave only after a while.
+func (c *Context) connectToFastest(ctx context.Context, to *client.Client) {
+	if c.Cluster != 0 && len(c.Servers) > 1 {
+		ctx, end := context.WithTimeout(ctx, time.Second)
+		defer end()
+		operator.StatusOfEach(ctx, to, c.Servers, func(answer *api.StatusResponse) bool { return answer.GetCluster() == c.Cluster })
+	}
+}

@@ -134,6 +134,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 		return s.Fail(cli.ExitUsage, err)
 	}
 	defer func() { _ = c.Close() }() // no request is in flight
+	known.connectToFastest(ctx, c)
 	return t.runRequests(interrupted, s, c, known, func() error {
 		err := operator.UntilBootstrapped(ctx, func() error { return do(ctx, c, known) })
 		if err == nil {
