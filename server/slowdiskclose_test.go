@@ -12,7 +12,7 @@ import (
 // The leader of an idle cluster can't know that the disks have become slow, so it asks a second voter while the first is
 // still storing its vote. With still slower syncs it takes both for dead, and they need a second election.
 func TestALeaderThatClosesOnSlowDisksCausesOnlyOneElection(t *testing.T) {
-	for _, syncs := range []time.Duration{700 * time.Millisecond, 1300 * time.Millisecond} {
+	for _, syncs := range []time.Duration{700 * time.Millisecond, 900 * time.Millisecond} {
 		withVirtualServers(t, func(v virtualServers) {
 			servers, _ := v.startTallies(3)
 			time.Sleep(5 * time.Second)

@@ -54,21 +54,19 @@ func (s ownedServer) HandOver(ctx context.Context, to raft.ID) error {
 
 // transferAway hands over until another server leads, there is no hope, or ctx ends.
 //
-// A server that has lost the leadership stays for up to an election timeout after it has stored its vote. On slow disks it
-// may have asked two voters, and neither can win without that vote.
+// A server that has lost the leadership stays until it has stored and sent its vote. On slow disks it may have asked two
+// voters, and neither can win without that vote.
 func (s *Server) transferAway(ctx context.Context) {
-	var staysUntil time.Time
+	goesOn, neededAt := false, time.Time{}
 	try := func(m *mainLoop) {
-		switch {
-		case m.successor.handOver(handover.CannotServe, 0).hasHope:
-			staysUntil = time.Now().Add(s.config.ElectionTimeout)
-		case !m.running || m.driver.Node().Leader().ID != 0:
-			staysUntil = time.Time{}
-		case m.successor.isStoringVote():
-			staysUntil = time.Now().Add(s.config.ElectionTimeout)
+		hasHope := m.successor.handOver(handover.CannotServe, 0).hasHope
+		if hasHope || m.successor.isStoringVote() {
+			neededAt = time.Now()
 		}
+		// The short grace covers the moments before the vote reaches the disk, and before it reaches the network.
+		goesOn = hasHope || time.Since(neededAt) < s.config.Heartbeat/4 && m.driver.Node().Leader().ID == 0
 	}
-	for s.inLoop(ctx, try) == nil && time.Now().Before(staysUntil) {
+	for s.inLoop(ctx, try) == nil && goesOn {
 		if !s.pauseHandover(ctx) {
 			return
 		}
