@@ -41,7 +41,6 @@ type lostFiles struct {
 	isListing bool
 	listed    atomic.Pointer[listing] // The goroutine leaves its result here.
 	needed    fileSizes               // These files were needed when the listing began.
-	found     fileSizes               // The previous listing has found these files.
 	suspected []string                // The previous listing lacked these files.
 	hadMoved  bool                    // The previous lookup found that the directory had moved.
 }
@@ -67,8 +66,7 @@ func (l *lostFiles) check() {
 		if l.hadMoved {
 			l.report(nil) // The listing is of another directory, so it says nothing about this server's files.
 		} else if result.err == nil && result.lookupErr == nil {
-			l.found = withoutRegrowth(result.found, l.found)
-			l.report(lacking(l.found, l.needed, l.neededFiles()))
+			l.report(lacking(result.found, l.needed, l.neededFiles()))
 		}
 	}
 	if l.isListing || l.now.Sub(l.listedAt) < lostFilesInterval {
@@ -79,9 +77,9 @@ func (l *lostFiles) check() {
 	l.background.tasks.Go(func() { // The disk may hang.
 		result := listing{found: fileSizes{}}
 		for _, name := range names {
-			if info, err := l.directory.Stat(name); err == nil {
+			if info, err := l.directory.Stat(name); err == nil && !l.directory.HasRegrown(name) {
 				result.found[name] = uint64(info.Size())
-			} else if !errors.Is(err, fs.ErrNotExist) {
+			} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				result.err = err
 			}
 		}
@@ -103,17 +101,6 @@ func (l *lostFiles) neededFiles() fileSizes {
 		needed[datadir.Owner] = uint64(len(hosting.Custom))
 	}
 	return needed
-}
-
-// withoutRegrowth lowers the size of each segment to its earlier size, and returns found. A segment that was cut short
-// grows again as the log writes to it, but what was cut off stays lost.
-func withoutRegrowth(found, earlier fileSizes) fileSizes {
-	for name, bytes := range earlier {
-		if file, _ := wal.ParseFile(name); file.Kind == wal.SegmentFile && bytes < found[name] {
-			found[name] = bytes
-		}
-	}
-	return found
 }
 
 // lacking returns the sorted names of the files that a listing has not found in their full size, although they were

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/problems"
@@ -14,6 +15,8 @@ const (
 	// damageMemory is the time within which further damage counts as the same fault of the disk.
 	damageMemory = time.Hour
 )
+
+var errSnapshotDamaged = errors.New("the snapshot is damaged, and a new one must cover a later entry: write something, and try again")
 
 // A snapshotDamage decides when a running server replaces a snapshot that is corrupt, unreadable or lost.
 //

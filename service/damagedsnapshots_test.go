@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -98,6 +99,10 @@ func TestAnIdleFollowerReportsItsLostSnapshotUntilTheNextWrite(t *testing.T) {
 			h.Errorf("got the warnings %q, want a damaged snapshot", h.status().Warnings)
 		}
 		fixtures.ExpectLogged(h.Cluster, 2, "the snapshot is damaged", 1)
+		_, err := fixtures.ClusterServerOf(h.Cluster, 2).Snapshot(h.Ctx, &api.SnapshotRequest{})
+		if !strings.Contains(fmt.Sprint(err), "the snapshot is damaged") {
+			h.Errorf("got %v for a snapshot, want an error that names the damage", err)
+		}
 		h.write(1)
 		time.Sleep(time.Second)
 		h.expectToSurviveAPowerFailure()
@@ -165,14 +170,16 @@ func TestASnapshotIsSentAgainAfterAReadErrorIfItCannotBeReplaced(t *testing.T) {
 
 func TestASegmentThatWasEmptiedStaysLostWhenItHasGrownBack(t *testing.T) {
 	withFilesToHarm(t, 3, "store", func(h *harmedCluster) {
-		segments := h.names(1, "log-*")
+		h.segmentBytes = 1 << 20 // The log writes zeros ahead of its batches in such a segment, up to the segment's end.
+		for id := range raft.ID(3) {
+			h.Restart(id + 1)
+		}
+		h.write(20)
+		time.Sleep(3 * time.Second)
 		for id := range h.Services {
 			h.harm(id, emptied, h.names(id, "log-*")[len(h.names(id, "log-*"))-2])
 		}
-		time.Sleep(3 * time.Second)
-		// The log does this too, if a write happens to end at the end of the segment.
-		h.WriteFile(1, memcluster.Path(segments[len(segments)-2]), make([]byte, 1<<16))
-		h.write(10)
+		h.write(100) // This fills the segment before the servers look at their files again.
 		time.Sleep(slow.Pick(time.Minute, time.Hour))
 		if f := h.finding(problems.LostFile.Name); f == nil || len(f.Servers) != 3 {
 			h.Errorf("got the warnings %q, want a lost file on all three servers", h.status().Warnings)
