@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
@@ -25,8 +26,14 @@ func TestACommandDoesNotWaitForASilentFollower(t *testing.T) {
 		leader, silent := c.Leader(), c.Follower()
 		c.Network.Cut(memcluster.ClientHost, memhosts.Host(silent))
 		for _, order := range [][]raft.ID{{leader, silent}, {silent, leader}} {
-			known := Context{contexts.Context{Cluster: memcluster.ID, Servers: []string{memhosts.Address(order[0]), memhosts.Address(order[1])}}}
-			to, began := c.NewClient(order...), time.Now()
+			config := c.ClientConfig(order...)
+			config.Cluster = memcluster.ID
+			to, err := client.New(config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = to.Close() })
+			known, began := Context{contexts.Context{Cluster: config.Cluster, Servers: config.Servers}}, time.Now()
 			known.connectToFastest(c.Ctx, to)
 			if err := to.Cluster(c.Ctx, func(api.ClusterClient) error { return nil }); err != nil || time.Since(began) > 0 {
 				t.Errorf("with the servers %v: got %v after %v, want success at once", order, err, time.Since(began))
