@@ -51,6 +51,11 @@ func symptomsOf(h plan.Hardship) []string {
 // pointsTo reports whether the status has a warning, and shows one of a faulty machine's symptoms: as that
 // server's own state or problem, or as a problem that another server has with it.
 func pointsTo(now *clusterview.Status, b faultyMachine) bool {
+	// Only the leader hears a follower, so without the leader's answer a follower whose client port is closed looks silent.
+	leaderAnswers := slices.ContainsFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == now.Leader && s.Answer != nil })
+	if !leaderAnswers && slices.Contains(b.symptoms, string(clusterview.Unreachable)) {
+		b.symptoms = append(slices.Clone(b.symptoms), string(clusterview.Silent))
+	}
 	for _, s := range now.Servers {
 		isSymptom := func(p clusterview.Problem) bool {
 			return (s.ID == b.at.ID || p.Peer == b.at.ID) && slices.Contains(b.symptoms, p.Kind)
