@@ -3,6 +3,7 @@ package servers
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -76,7 +77,7 @@ func startDriftless(s *nodeConfig, c *service.Config) (*service.Service, error) 
 func configOfDriftless(s *nodeConfig) *server.Config {
 	c := &server.Config{
 		Directory: s.directory, Address: s.listener(), Advertise: s.peer(), Peers: map[raft.ID]string{},
-		JournalBytes: s.journal,
+		JournalBytes: s.journal, Logger: slog.New(slog.DiscardHandler), // The faults are deliberate, and would bury the results.
 	}
 	for i, address := range s.peers {
 		c.Peers[raft.ID(i+1)] = address
