@@ -79,6 +79,16 @@ func (s *Simulation) endFaults() {
 			server.Lag = 0
 			server.CrashAfter = -1
 		}
+		s.endUnfitness(s.Servers[i])
+	}
+}
+
+// endUnfitness tells a leader that its peers have recovered, even if that leader itself stays broken.
+func (s *Simulation) endUnfitness(server *cluster.Server) {
+	defer s.RecoverPanic()
+	if server.Up && server.LastState.Unfit != 0 {
+		server.Driver.PeersUnfit(0)
+		server.AfterDriverCall()
 	}
 }
 
@@ -97,9 +107,6 @@ func (s *Simulation) healServer(server *cluster.Server) {
 	case server.Disk.Unrecoverable:
 		// The operator restarts the server, which then discovers the damage.
 		server.Crash()
-	case server.LastState.Unfit != 0:
-		server.Driver.PeersUnfit(0)
-		server.AfterDriverCall()
 	}
 }
 
