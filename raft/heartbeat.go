@@ -26,7 +26,7 @@ type heartbeat struct {
 // and TimeoutNow.
 func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
-	if !n.config.Quorum(n.inContact()) {
+	if !n.config.Quorum(n.inContact()) || n.blocksFitVoter() {
 		n.becomeFollower(n.term, Member{}, in, out)
 		return
 	}

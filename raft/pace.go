@@ -112,6 +112,13 @@ func (n *Node) fitterVoters() MemberSet {
 	return set
 }
 
+// blocksFitVoter reports whether the leader's disk has stalled, and only voters that the leader does not hear are fit to
+// lead. No transfer can reach them, but the other voters may elect one of them once the leader's heartbeats end.
+func (n *Node) blocksFitVoter() bool {
+	fit := n.config.Voters &^ n.selfSlot &^ n.leadership.unfit
+	return n.leadership.unfit != 0 && fit != 0 && fit&n.inContact() == 0 && n.diskSlow() && n.diskWait() >= n.settings.StallTimeout
+}
+
 // storingVote reports whether the rules for slow disks are enabled and the node's term or vote is not durable yet. That
 // usually means that an election is under way, so the node answers no pre-vote, and starts none when its election timer
 // fires. Its pre-vote messages would be held until the same write completes, and would start the next election just as

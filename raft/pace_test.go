@@ -72,6 +72,19 @@ func TestALeaderWithASlowDiskPassesOverUnfitVoters(t *testing.T) {
 	}
 }
 
+func TestALeaderWithAStalledDiskMakesWayForAFitVoterThatItDoesNotHear(t *testing.T) {
+	tc := newTestCluster(t, 3, tolerant)
+	leader := tc.elect(1)
+	leader.driver.PeersUnfit(1 << 2) // This is the slot of server 3.
+	tc.slowDown(1)
+	leader.propose("a")
+	notBetween1And2 := func(p *packet) bool { return p.From.ID == 3 || p.To.ID == 3 }
+	tc.runWhere(stallTimeout-timeout, notBetween1And2)
+	tc.check(leader.node().Role() == raft.Leader, "got a %v before the disk has stalled, want a leader", leader.node().Role())
+	tc.runWhere(2*timeout, notBetween1And2)
+	tc.check(leader.node().Role() != raft.Leader, "got a leader after the disk has stalled, want it to step down")
+}
+
 func TestAnElectionEndsHoweverLongAVoteTakes(t *testing.T) {
 	tc := newTestCluster(t, 2, tolerant)
 	tc.slowDown(2)
