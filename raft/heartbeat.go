@@ -20,10 +20,10 @@ type heartbeat struct {
 // handleHeartbeatTimeout does the leader's periodic work, and starts a round of heartbeats.
 //
 // A leader that has not heard from a quorum for an election timeout steps down, so that its clients try another server
-// (CheckQuorum, §6.2). A leader transfers leadership if its disk has stalled or is much slower than a voter's disk (see
-// [Node.fitterVoters]), or if a whole heartbeat interval was not enough to repair a damaged entry. The leader also
-// retries what may have been lost or postponed: the next phase of a membership change, the request for a damaged entry,
-// and TimeoutNow.
+// (CheckQuorum, §6.2), and so does a leader that is in the way of a fit voter (see [Node.blocksFitVoter]). A leader
+// transfers leadership if its disk has stalled or is much slower than a voter's disk (see [Node.fitterVoters]), or if a
+// whole heartbeat interval was not enough to repair a damaged entry. The leader also retries what may have been lost or
+// postponed: the next phase of a membership change, the request for a damaged entry, and TimeoutNow.
 func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
 	if !n.config.Quorum(n.inContact()) || n.blocksFitVoter() {
