@@ -78,7 +78,11 @@ func (s *servers) adoptMembers() {
 	})
 	if !s.members.isFollowed {
 		s.members.isFollowed = true
-		s.tasks.Go(s.followMembers)
+		wait := followInterval
+		if slices.Contains(addresses, "") {
+			wait = meetingTime
+		}
+		s.tasks.Go(func() { s.followMembers(wait) })
 	}
 }
 
@@ -107,11 +111,12 @@ func (s *server) learnMembers(cluster uint64) {
 	}
 }
 
-// followMembers keeps the list up to date, also while the client is idle or all its requests succeed.
-func (s *servers) followMembers() {
+// followMembers keeps the list up to date, also while the client is idle or all its requests succeed. It begins
+// after the given time.
+func (s *servers) followMembers(wait time.Duration) {
 	var failed *server
 	var pauses backoff
-	for wait := followInterval; pause(s.context, wait) == nil; {
+	for pause(s.context, wait) == nil {
 		s.reconnect()
 		wait = s.untilMembersAreDue()
 		if wait > 0 {

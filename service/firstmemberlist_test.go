@@ -28,3 +28,18 @@ func TestAClientOfOneServerLearnsTheOthersAddressesFromItWhileItIsCutOff(t *test
 		c.Network.Heal()
 	})
 }
+
+// The client's first list is from the moment of the bootstrap, and it loses its only server soon after its first write.
+func TestAClientOfOneServerSoonCompletesAFirstListWithoutAddresses(t *testing.T) {
+	fixtures.WithServices(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		c.Start()
+		c.Isolate(3)
+		bootstrapAmong(c, 3, 1, 2, 3)
+		one := newCountedClient(c, []string{memhosts.Address(3)}, func(address string) string { return address })
+		time.AfterFunc(50*time.Millisecond, c.Network.Heal)
+		expect.Success(c, expect.ErrOf(one.Put(fixtures.WithTimeout(c, time.Minute), "a", nil)))
+		c.Network.Cut(memhosts.Host(3), fleetHost)
+		expect.Success(c, expect.ErrOf(one.Put(fixtures.WithTimeout(c, 5*time.Second), "a", nil)))
+		c.Network.Heal()
+	})
+}
