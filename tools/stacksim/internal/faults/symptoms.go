@@ -76,6 +76,10 @@ func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
 	for _, b := range faulty {
 		// Another hardship may have kept the log from filling, and a server that has tried no snapshot has nothing to report.
 		isLatent := !b.at.HasFailedToSave && !slices.ContainsFunc(b.symptoms, func(s string) bool { return s != problems.UnsavedState.Name })
+		// A disk that gets no writes can't be seen to hang, and no client can write while the leader's port is closed.
+		isLatent = isLatent || f.IsLeaderPortClosed() && !slices.ContainsFunc(b.symptoms, func(s string) bool {
+			return s != protocol.HungDisk && s != protocol.SlowDisk
+		})
 		if canTell && len(b.symptoms) > 0 && !isLatent {
 			f.awaitStatus(warningTime, "does not point to "+b.at.Name, func(now *clusterview.Status) bool { return pointsTo(now, b) })
 		}
