@@ -51,6 +51,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 	}
 	for {
 		var running *call
+		var runsAt *server
 		answer, err := c.retryRead(ctx, freshness, func(s *server) (*api.Answer, error) {
 			if err := s.checkLength(ctx, "question", len(query)); err != nil {
 				return nil, err
@@ -59,7 +60,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 			select {
 			case <-sent.running:
 				// End the attempt and wait outside it, because other callers wait while it searches for the leader.
-				running = sent
+				running, runsAt = sent, s
 				return nil, nil
 			case <-sent.done:
 			case <-ctx.Done():
@@ -78,6 +79,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 		case withoutEffect(err).permanent():
 			return nil, withoutEffect(err)
 		}
+		c.servers.noteFailedAttempt(runsAt, errorOf(err)) // The next attempt would otherwise return to that server.
 	}
 }
 

@@ -76,6 +76,35 @@ func TestALongQueryRunsAtOneServerUntilItEnds(t *testing.T) {
 	}
 }
 
+// An earlier outage has made the client's inquiries rare, so a second stall at the frozen leader would last for seconds.
+func TestAQueryThatWasRunningAtAFrozenLeaderIsNotSentThereAgain(t *testing.T) {
+	const takes, failover = 600 * time.Millisecond, 5 * time.Second // docs/program/failover.md gives that time.
+	for range 15 { // The pauses between the inquiries are random.
+		withReporters(t, true, func(c *fixtures.Cluster, reports *atomic.Int32) {
+			through := c.NewClient()
+			expect.Success(c, expect.ErrOf(through.Apply(c.Ctx, nil)))
+			for id := range c.Services {
+				c.Isolate(id)
+			}
+			ended := fixtures.InBackground(func() error {
+				return expect.ErrOf(through.Query(c.Ctx, []byte(takes.String()), client.Linearizable))
+			})
+			time.Sleep(3 * time.Second)
+			c.Network.Heal()
+			c.Until("the query runs", func() bool { return reports.Load() > 0 })
+			time.Sleep(takes / 2)
+
+			leader, frozenAt := c.Leader(), time.Now()
+			c.Isolate(leader)
+			c.Network.Cut(memcluster.ClientHost, memhosts.Host(leader))
+			if err := <-ended; err != nil || time.Since(frozenAt) > failover {
+				c.Errorf("got %v after %v, want a result within %v", err, time.Since(frozenAt), failover)
+			}
+			c.Network.Heal()
+		})
+	}
+}
+
 func TestAQueryBehindALongOneIsAnsweredElsewhereAndRunsOnce(t *testing.T) {
 	// docs/reference/limits.md gives the time until the handover, and docs/program/failover.md the two times after it.
 	const handover, failover, backoff = 10 * time.Second, 5 * time.Second, 10 * time.Second
