@@ -51,9 +51,9 @@ func symptomsOf(h plan.Hardship) []string {
 // pointsTo reports whether the status has a warning, and shows one of a faulty machine's symptoms: as that
 // server's own state or problem, or as a problem that another server has with it.
 func pointsTo(now *clusterview.Status, b faultyMachine) bool {
-	// Only the leader hears a follower, so without the leader's answer a follower whose client port is closed looks silent.
+	// A follower whose client port is closed looks silent, unless the leader hears it and can say so.
 	leaderAnswers := slices.ContainsFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == now.Leader && s.Answer != nil })
-	if !leaderAnswers && slices.Contains(b.symptoms, string(clusterview.Unreachable)) {
+	if b.at.ClosedClientPort > 0 && (!leaderAnswers || b.at.Outages > 0) {
 		b.symptoms = append(slices.Clone(b.symptoms), string(clusterview.Silent))
 	}
 	for _, s := range now.Servers {
