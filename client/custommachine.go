@@ -51,7 +51,6 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 	}
 	for {
 		var running *call
-		var runsAt *server
 		answer, err := c.retryRead(ctx, freshness, func(s *server) (*api.Answer, error) {
 			if err := s.checkLength(ctx, "question", len(query)); err != nil {
 				return nil, err
@@ -60,7 +59,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 			select {
 			case <-sent.running:
 				// End the attempt and wait outside it, because other callers wait while it searches for the leader.
-				running, runsAt = sent, s
+				running = sent
 				return nil, nil
 			case <-sent.done:
 			case <-ctx.Done():
@@ -79,7 +78,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 		case withoutEffect(err).permanent():
 			return nil, withoutEffect(err)
 		}
-		c.servers.noteFailedAttempt(runsAt, errorOf(err)) // The next attempt would otherwise return to that server.
+		c.servers.noteFailedAttempt(running.pipeline.server, errorOf(err)) // The next attempt would otherwise return to that server.
 	}
 }
 

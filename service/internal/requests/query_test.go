@@ -79,7 +79,8 @@ func TestALongQueryRunsAtOneServerUntilItEnds(t *testing.T) {
 // An earlier outage has made the client's inquiries rare, so a second stall at the frozen leader would last for seconds.
 func TestAQueryThatWasRunningAtAFrozenLeaderIsNotSentThereAgain(t *testing.T) {
 	const takes, failover = 600 * time.Millisecond, 5 * time.Second // docs/program/failover.md gives that time.
-	for range 15 {                                                  // The pauses between the inquiries are random.
+	// The pauses between the inquiries are random.
+	for range 15 {
 		withReporters(t, true, func(c *fixtures.Cluster, reports *atomic.Int32) {
 			through := c.NewClient()
 			expect.Success(c, expect.ErrOf(through.Apply(c.Ctx, nil)))
