@@ -39,7 +39,7 @@ func GRPCOptions(paths PathFinder) []grpc.ServerOption {
 // [HasAccepted] and [WatchCaller] need. The server's own errors are logged at the debug level.
 func NewHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	return &http.Server{
-		Handler: handler, ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		Handler: refuseGRPC(handler), ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug), ConnContext: withCaller,
 	}
 }
