@@ -74,17 +74,17 @@ func TestARangeEndsWhenAskedAndTheOnlyKeyOfABranchCanBeDeleted(t *testing.T) {
 
 func TestEventsAreRememberedUpToTheirLimitInBytesAndNoneFollowsTheLastRevision(t *testing.T) {
 	const count = historyBytesMax / ValueBytesMax
-	s, value := New(2*count), make([]byte, ValueBytesMax-1)
+	s, value := New(2*count), make([]byte, ValueBytesMax-1-eventBytes)
 	for revision := uint64(1); revision <= count+1; revision++ {
 		s.history.add(Event{Item: Item{Key: "k", Value: value, Revision: revision}})
 		if _, err := s.Events(nil, 0, 1); (err == nil) != (revision <= count) {
 			t.Errorf("after %d events: %v", revision, err)
 		}
 	}
-	if forgotten := s.history.ring[1]; forgotten.Value != nil {
+	if forgotten := s.history.blocks[0][1]; forgotten.Value != nil {
 		t.Errorf("the value of revision %d stays in memory", forgotten.Revision)
 	}
-	if s.history.restartAfter(count + 1); s.history.ring[count].Value != nil {
+	if s.history.restartAfter(count + 1); s.history.blocks != nil {
 		t.Error("a value from before a snapshot stays in memory")
 	}
 	if events, err := s.Events(nil, 1<<64-1, 1); len(events) != 0 || err != nil {

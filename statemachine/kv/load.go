@@ -44,7 +44,7 @@ func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage 
 		return damage
 	}
 	s.view, s.view.root = r.view, records.tree()
-	if revision == 0 || s.view.items > len(s.history.ring) {
+	if revision == 0 || s.view.items > s.history.most {
 		s.history.restartAfter(s.view.revision)
 		return statemachine.Intact
 	}

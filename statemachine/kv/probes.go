@@ -32,7 +32,7 @@ func (s *Store) probeInvariants(loaded bool) {
 			o.Invariant(stored && ordered, "a deadline belongs to an item, and is in both trees")
 			return true
 		})
-		o.Invariant(h.last == v.revision && h.last-h.oldest <= uint64(len(h.ring)), "the history ends with the last change")
+		o.Invariant(h.last == v.revision && h.last-h.oldest <= uint64(h.most), "the history ends with the last change")
 	})
 }
 

@@ -25,9 +25,10 @@ type Store struct {
 }
 
 // New returns an empty store at revision 0. The store retains the given number of recent events for [Store.Events], but
-// always at least one event. It discards events sooner if their keys and values exceed 64 MiB.
+// always at least one event. The events take memory only once they exist, and the store discards them sooner
+// if they take more than 64 MiB.
 func New(events int) *Store {
-	return &Store{history: history{ring: make([]Event, max(events, 1))}}
+	return &Store{history: history{most: max(events, 1)}}
 }
 
 // View returns the store's current contents, which later commands don't affect. The call itself copies nothing, but

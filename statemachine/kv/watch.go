@@ -27,48 +27,69 @@ func (e *CompactedError) Error() string {
 		"list the keys again, and watch after the revision of the list, not that of a key", e.Since, e.Oldest)
 }
 
-// historyBytesMax limits the total length of the keys and values in a store's history, however many events the store
-// was asked to retain. The newest event is always retained.
-const historyBytesMax = 64 << 20
+const (
+	// historyBytesMax limits the memory of a store's history, however many events the store was asked to retain. The
+	// newest event is always retained.
+	historyBytesMax = 64 << 20
+	// eventBytes is what an event takes besides its key and value: the [Event] itself, the header of its record, and
+	// the rounding of both allocations. It is a constant, so that all platforms retain the same events.
+	eventBytes = 80
+	// blockEvents is how many events the history allocates and frees at a time.
+	blockEvents = 64
+)
 
-// A history holds the most recent events in a ring buffer that is indexed by revision.
+// A history holds the most recent events. It keeps them in blocks, so that its memory follows what it holds, and so that
+// growing never copies the events.
 type history struct {
-	ring []Event
-	// The ring holds the events after revision oldest, up to and including revision last.
+	// most is how many events the history may hold.
+	most int
+	// blocks holds the events after revision oldest, up to and including revision last. Each block begins at a multiple
+	// of blockEvents, and the first block has the place for revision oldest+1.
+	blocks []*[blockEvents]Event
 	oldest uint64
 	last   uint64
-	// bytes is the total length of the events' keys and values.
+	// bytes is the memory that the events take.
 	bytes int
 }
 
-func (h *history) add(e Event) {
-	if h.last-h.oldest == uint64(len(h.ring)) {
-		h.drop()
+// at returns the place of the event with a revision after h.oldest. It allocates the next block if that is needed.
+func (h *history) at(revision uint64) *Event {
+	block := revision/blockEvents - (h.oldest+1)/blockEvents
+	if block == uint64(len(h.blocks)) {
+		h.blocks = append(h.blocks, new([blockEvents]Event))
 	}
+	return &h.blocks[block][revision%blockEvents]
+}
+
+func (h *history) add(e Event) {
 	h.last = e.Revision
-	h.ring[h.last%uint64(len(h.ring))] = e
-	for h.bytes += e.bytes(); h.bytes > historyBytesMax && h.last-h.oldest > 1; {
+	*h.at(h.last) = e
+	h.bytes += e.bytes()
+	for h.last-h.oldest > uint64(h.most) || h.bytes > historyBytesMax && h.last-h.oldest > 1 {
 		h.drop()
 	}
 }
 
 // continueLast notes in the newest event that another event of the same transaction follows.
-func (h *history) continueLast() { h.ring[h.last%uint64(len(h.ring))].More = true }
+func (h *history) continueLast() { h.at(h.last).More = true }
 
 // drop forgets the oldest event.
 func (h *history) drop() {
-	h.oldest++
-	e := &h.ring[h.oldest%uint64(len(h.ring))]
+	e := h.at(h.oldest + 1)
 	h.bytes -= e.bytes()
 	*e = Event{}
+	h.oldest++
+	if (h.oldest+1)%blockEvents == 0 {
+		h.blocks[0] = nil
+		h.blocks = h.blocks[1:]
+	}
 }
 
-func (e *Event) bytes() int { return len(e.Key) + len(e.Value) }
+func (e *Event) bytes() int { return eventBytes + len(e.Key) + len(e.Value) }
 
 // restartAfter discards all events, so that the history continues after the given revision.
 func (h *history) restartAfter(revision uint64) {
-	clear(h.ring)
-	h.oldest, h.last, h.bytes = revision, revision, 0
+	*h = history{most: h.most, oldest: revision, last: revision}
 }
 
 // Events appends the events after revision since to the slice into, and returns the extended slice. The events are in
@@ -83,7 +104,7 @@ func (s *Store) Events(into []Event, since uint64, most int) ([]Event, error) {
 		return into, &CompactedError{Since: since, Oldest: h.oldest}
 	}
 	for revision := since + 1; revision > since && revision <= h.last && most > 0; revision++ {
-		into = append(into, h.ring[revision%uint64(len(h.ring))])
+		into = append(into, *h.at(revision))
 		most--
 	}
 	return into, nil

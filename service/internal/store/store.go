@@ -81,7 +81,7 @@ type Store struct {
 func New(c *Config) *Store {
 	return &Store{
 		machine: c.Machine, server: c.Server, proposer: c.Proposer, requests: c.Requests, cluster: c.ClusterID,
-		problems: c.Problems, causes: c.Causes, remembered: c.Events, clockErrorPPM: c.ClockErrorPPM,
+		problems: c.Problems, causes: c.Causes, remembered: min(c.Events, eventsMax), clockErrorPPM: c.ClockErrorPPM,
 		heartbeats: newHeartbeats(),
 	}
 }
