@@ -44,7 +44,7 @@ func (s *Store) CheckLeader(ctx context.Context) error { return s.checkLeader(ct
 
 func (s *Store) Lists() *atomic.Int32 { return &s.lists }
 
-func (s *sleepers) ByPrefix() map[string]*trackedPrefix { return s.byPrefix }
+func (s *sleepers) ByPrefix() map[watchedKeys]*trackedPrefix { return s.byPrefix }
 
 func (s *sleepers) Lengths() []prefixLength { return s.lengths }
 
@@ -60,4 +60,6 @@ func (w *watcher) Run(ctx context.Context, responses chan<- *api.WatchResponse, 
 	return w.run(ctx, responses, failed)
 }
 
-func NewWatcher(s *Store, prefix string) *watcher { return &watcher{Store: s, prefix: prefix} }
+func NewWatcher(s *Store, prefix string) *watcher {
+	return &watcher{Store: s, prefix: watchedKeys{text: prefix}}
+}

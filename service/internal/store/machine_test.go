@@ -107,7 +107,7 @@ func TestACommandOfAnUnknownKindIsIgnored(t *testing.T) {
 
 // nextChange returns a channel that is closed by the next change of any key.
 func nextChange(m *Machine) (woken <-chan struct{}) {
-	m.withSleepers(func(s *sleepers) { woken = s.add("", s.revision).woken })
+	m.withSleepers(func(s *sleepers) { woken = s.add(watchedKeys{}, s.revision).woken })
 	return woken
 }
 

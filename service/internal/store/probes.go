@@ -34,7 +34,10 @@ func probeView(m *Machine) kv.View {
 
 func (s *sleepers) probeInvariants() {
 	sleeping, prefixes := 0, 0
-	for _, tracked := range s.byPrefix {
+	for prefix, tracked := range s.byPrefix {
+		if prefix.isExact {
+			prefixes++
+		}
 		probe.Invariant(tracked.users >= max(1, len(tracked.sleeping)), "a prefix is tracked while it has watchers")
 		sleeping += len(tracked.sleeping)
 	}

@@ -69,13 +69,22 @@ func (s *Store) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api
 	return s.SendChanges(stream.Context(), r, false, stream.Send)
 }
 
+// A watchedKeys is the prefix of a watch. It stands for all keys that begin with text or, if isExact, only for the key
+// that equals text.
+type watchedKeys struct {
+	text    string
+	isExact bool
+}
+
+func (k watchedKeys) has(key string) bool {
+	return key == k.text || !k.isExact && strings.HasPrefix(key, k.text)
+}
+
 // A watcher is the state of one watch. It pulls its changes from the store's history, so that a slow watcher costs no
 // more than a fast one.
 type watcher struct {
 	*Store
-	prefix string
-	// exact says that the client wants only the key that equals prefix, and not the keys that extend it.
-	exact bool
+	prefix watchedKeys
 	// after is the watcher's position: each change up to this revision has been put into a response, or is of another
 	// key.
 	after uint64
@@ -105,17 +114,16 @@ type watcher struct {
 func (s *Store) SendChanges(
 	ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error,
 ) error {
+	prefix := watchedKeys{text: r.GetPrefix(), isExact: r.GetExact()}
 	// Tracking begins before the first revision is chosen, so that it covers all changes after the present revision.
-	s.machine.withSleepers(func(all *sleepers) { all.track(r.GetPrefix()) })
-	defer s.machine.withSleepers(func(all *sleepers) { all.untrack(r.GetPrefix()) })
+	s.machine.withSleepers(func(all *sleepers) { all.track(prefix) })
+	defer s.machine.withSleepers(func(all *sleepers) { all.untrack(prefix) })
 	after, err := s.FirstRevision(ctx, r)
 	isLeaderless := errors.Is(err, errLeaderSilent)
 	if err != nil && !isLeaderless {
 		return err
 	}
-	w := watcher{Store: s, prefix: r.GetPrefix(), after: s.progress.skip(r.GetPrefix(),
-		after), matched: after, keepAlive: keepAlive}
-	w.exact = r.GetExact()
+	w := watcher{Store: s, prefix: prefix, after: s.progress.skip(prefix, after), matched: after, keepAlive: keepAlive}
 	if isLeaderless {
 		return w.sendRest(ctx, after, send)
 	}
@@ -338,10 +346,8 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	for i := range events[:whole] {
 		e := &events[i]
 		w.after = e.Revision
-		if strings.HasPrefix(e.Key, w.prefix) {
+		if w.prefix.has(e.Key) {
 			w.matched = e.Revision
-		}
-		if w.matched == e.Revision && (!w.exact || e.Key == w.prefix) {
 			if open != nil {
 				open.More = true
 			}

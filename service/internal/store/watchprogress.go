@@ -14,7 +14,7 @@ const watchedPrefixesMax = 4096
 // range outlives the watch, and lets the resumed watch skip to a revision that the history still has.
 type watchProgress struct {
 	mutex     sync.Mutex
-	unchanged map[string]unchangedRange
+	unchanged map[watchedKeys]unchangedRange
 }
 
 // An unchangedRange says that no key with some prefix changed at any revision r with after < r <= until.
@@ -22,13 +22,13 @@ type unchangedRange struct{ after, until uint64 }
 
 // record notes a range in which a prefix did not change. It merges the range with the known range if the two touch, and
 // otherwise keeps the later range.
-func (p *watchProgress) record(prefix string, added unchangedRange) {
+func (p *watchProgress) record(prefix watchedKeys, added unchangedRange) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	known, is := p.unchanged[prefix]
 	switch {
 	case p.unchanged == nil:
-		p.unchanged = map[string]unchangedRange{}
+		p.unchanged = map[watchedKeys]unchangedRange{}
 	case is && added.after <= known.until && known.after <= added.until:
 		added = unchangedRange{min(added.after, known.after), max(added.until, known.until)}
 	case is && added.until < known.until:
@@ -44,7 +44,7 @@ func (p *watchProgress) record(prefix string, added unchangedRange) {
 
 // skip returns the latest revision up to which a prefix is known not to have changed since the revision after. A watch
 // that starts at either revision delivers the same changes.
-func (p *watchProgress) skip(prefix string, after uint64) uint64 {
+func (p *watchProgress) skip(prefix watchedKeys, after uint64) uint64 {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if known := p.unchanged[prefix]; known.after <= after {

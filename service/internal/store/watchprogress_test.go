@@ -20,13 +20,13 @@ func TestAWatchSkipsOnlyRevisionsAtWhichItsPrefixIsKnownToBeUnchanged(t *testing
 		{[]unchangedRange{{4, 7}, {1, 3}}, "0123777789"},
 	} {
 		var progress watchProgress
-		progress.record("other", unchangedRange{0, 9})
+		progress.record(watchedKeys{text: "other"}, unchangedRange{0, 9})
 		for _, unchanged := range c.noted {
-			progress.record("prefix", unchanged)
+			progress.record(watchedKeys{text: "prefix"}, unchanged)
 		}
 		var got []byte
 		for after := range uint64(10) {
-			got = fmt.Append(got, progress.skip("prefix", after))
+			got = fmt.Append(got, progress.skip(watchedKeys{text: "prefix"}, after))
 		}
 		if string(got) != c.want {
 			t.Errorf("%v: got %s, want %s", c.noted, got, c.want)
@@ -37,9 +37,9 @@ func TestAWatchSkipsOnlyRevisionsAtWhichItsPrefixIsKnownToBeUnchanged(t *testing
 func TestTheProgressOf4096PrefixesIsRemembered(t *testing.T) {
 	var progress watchProgress
 	for i := range watchedPrefixesMax + 2 {
-		progress.record(fmt.Sprint(i), unchangedRange{0, 2})
+		progress.record(watchedKeys{text: fmt.Sprint(i)}, unchangedRange{0, 2})
 	}
-	progress.record(fmt.Sprint(watchedPrefixesMax+1), unchangedRange{3, 4}) // it is known, and displaces none
+	progress.record(watchedKeys{text: fmt.Sprint(watchedPrefixesMax+1)}, unchangedRange{3, 4}) // it is known, and displaces none
 	if len(progress.unchanged) != watchedPrefixesMax {
 		t.Errorf("%d are remembered", len(progress.unchanged))
 	}
@@ -50,8 +50,8 @@ func TestWatchersShareTheirProgressConcurrently(t *testing.T) {
 	var watchers sync.WaitGroup
 	for i := range 4 {
 		watchers.Go(func() {
-			progress.record(fmt.Sprint(i), unchangedRange{1, 5})
-			if after := progress.skip(fmt.Sprint(i), 1); after != 5 {
+			progress.record(watchedKeys{text: fmt.Sprint(i)}, unchangedRange{1, 5})
+			if after := progress.skip(watchedKeys{text: fmt.Sprint(i)}, 1); after != 5 {
 				t.Errorf("watcher %d begins after %d", i, after)
 			}
 		})

@@ -10,7 +10,8 @@ import (
 // guards it. It solves three problems.
 //
 // First, a write must not wake thousands of watchers that have no interest in it. So sleepers are indexed by prefix,
-// and a change wakes only those whose prefix its key has. That costs one map lookup for each distinct prefix length.
+// and a change wakes only those whose prefix its key has. That costs one map lookup for each distinct prefix length, and
+// one for all watches of single keys. Below, such a key counts as a prefix that no longer key has: see [watchedKeys].
 //
 // Second, a burst of changes to other keys must not end a watch by pushing its position out of the history. So a prefix
 // is tracked for as long as it has a watch, even while the watcher is awake. Tracking records the gaps, which are the
@@ -29,7 +30,7 @@ import (
 //   - revision is the store's revision, except while a snapshot is being loaded.
 //   - Each sleeper is listed both under its prefix and in byAge, and no key with its prefix has changed during its
 //     sleep.
-//   - A prefix is in byPrefix, and is counted in lengths, exactly while it has users.
+//   - A prefix is in byPrefix exactly while it has users. Unless it is exact, it is also counted in lengths.
 type sleepers struct {
 	// revision is the revision of the store's last change.
 	revision uint64
@@ -38,7 +39,7 @@ type sleepers struct {
 	// progressAt is the earliest revision at which another watcher is woken only to report its progress, unless that
 	// watcher is about to fall out of the history. See [changesPerProgress].
 	progressAt uint64
-	byPrefix   map[string]*trackedPrefix
+	byPrefix   map[watchedKeys]*trackedPrefix
 	lengths    []prefixLength
 	// byAge lists each *sleeper, beginning with the one that has slept longest.
 	byAge list.List
@@ -60,7 +61,7 @@ type trackedPrefix struct {
 
 // A sleeper represents one sleep of one watcher.
 type sleeper struct {
-	prefix string
+	prefix watchedKeys
 	// revision is how far the watcher had read when the sleep began. The end of the sleep advances it to the latest
 	// revision up to which no key with the prefix has changed.
 	revision uint64
@@ -76,7 +77,7 @@ const changesPerProgress = 32
 
 // add begins a sleep for a watcher that has read all changes up to the revision seen. If the store is already past that
 // revision, the sleep ends at once.
-func (s *sleepers) add(prefix string, seen uint64) *sleeper {
+func (s *sleepers) add(prefix watchedKeys, seen uint64) *sleeper {
 	one := &sleeper{prefix: prefix, revision: seen, woken: make(chan struct{})}
 	if seen < s.revision {
 		close(one.woken)
@@ -87,32 +88,32 @@ func (s *sleepers) add(prefix string, seen uint64) *sleeper {
 }
 
 // track records the changes of a prefix from now until a matching call of untrack.
-func (s *sleepers) track(prefix string) *trackedPrefix {
+func (s *sleepers) track(prefix watchedKeys) *trackedPrefix {
 	if s.byPrefix == nil {
-		s.byPrefix = map[string]*trackedPrefix{}
+		s.byPrefix = map[watchedKeys]*trackedPrefix{}
 	}
 	tracked := s.byPrefix[prefix]
 	if tracked == nil {
 		tracked = &trackedPrefix{sleeping: map[*sleeper]struct{}{}, last: s.revision}
 		s.byPrefix[prefix] = tracked
-		s.countLength(len(prefix), 1)
+		s.countLength(prefix, 1)
 	}
 	tracked.users++
 	return tracked
 }
 
-func (s *sleepers) untrack(prefix string) {
+func (s *sleepers) untrack(prefix watchedKeys) {
 	tracked := s.byPrefix[prefix]
 	tracked.users--
 	if tracked.users == 0 {
 		delete(s.byPrefix, prefix)
-		s.countLength(len(prefix), -1)
+		s.countLength(prefix, -1)
 	}
 }
 
 // skip returns the latest revision up to which a prefix is known not to have changed since the revision after. If
 // nothing is known, it returns after itself.
-func (s *sleepers) skip(prefix string, after uint64) uint64 {
+func (s *sleepers) skip(prefix watchedKeys, after uint64) uint64 {
 	tracked := s.byPrefix[prefix]
 	if tracked == nil {
 		return after
@@ -141,8 +142,12 @@ func (s *sleepers) trim(tracked *trackedPrefix) {
 	}
 }
 
-// countLength adds change to the number of tracked prefixes that have the given length.
-func (s *sleepers) countLength(bytes, change int) {
+// countLength adds change to the number of tracked prefixes that are as long as the given prefix.
+func (s *sleepers) countLength(prefix watchedKeys, change int) {
+	if prefix.isExact {
+		return
+	}
+	bytes := len(prefix.text)
 	at := slices.IndexFunc(s.lengths, func(l prefixLength) bool { return l.bytes == bytes })
 	if at < 0 {
 		s.lengths = append(s.lengths, prefixLength{bytes, change})
@@ -172,13 +177,11 @@ func (s *sleepers) wake(one *sleeper) {
 func (s *sleepers) changed(key string, revision uint64) {
 	// The loop runs backwards, because waking a sleeper may delete the present length from the slice.
 	for _, length := range slices.Backward(s.lengths) {
-		if length.bytes > len(key) {
-			continue
-		}
-		if tracked := s.byPrefix[key[:length.bytes]]; tracked != nil {
-			s.matched(tracked, revision)
+		if length.bytes <= len(key) {
+			s.matched(watchedKeys{text: key[:length.bytes]}, revision)
 		}
 	}
+	s.matched(watchedKeys{text: key, isExact: true}, revision)
 	s.revision = revision
 	if revision >= s.progressAt && s.wakeOldest(unmatchedMax) {
 		s.progressAt = revision + changesPerProgress
@@ -188,9 +191,12 @@ func (s *sleepers) changed(key string, revision uint64) {
 	s.wakeOlder(max(unmatchedMax, s.history/4*3))
 }
 
-// matched records that the store's next change is to a key with a tracked prefix, and wakes the sleepers of that
-// prefix.
-func (s *sleepers) matched(tracked *trackedPrefix, revision uint64) {
+// matched records that the store's next change is to a key with a prefix, and wakes the sleepers of that prefix.
+func (s *sleepers) matched(prefix watchedKeys, revision uint64) {
+	tracked := s.byPrefix[prefix]
+	if tracked == nil {
+		return
+	}
 	if tracked.last < s.revision {
 		s.trim(tracked)
 		tracked.gaps = append(tracked.gaps, unchangedRange{tracked.last, s.revision})
