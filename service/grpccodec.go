@@ -31,7 +31,11 @@ const (
 	sharedTotalBytesMin = 16 << 10
 )
 
-// A sharingCodec produces the same bytes as the standard codec, but does not copy long values.
+// pooledBytesMax is the longest response that the standard codec encodes. It takes its buffers from a pool whose next
+// size is 1 MiB, and a slow client would hold one such buffer for each of its pending responses.
+const pooledBytesMax = 32 << 10
+
+// A sharingCodec produces the same bytes as the standard codec, but does not copy long values, and wastes no buffer space.
 type sharingCodec struct{ encoding.CodecV2 }
 
 // withSharingCodec returns the option that makes a gRPC server use a [sharingCodec].
@@ -47,11 +51,18 @@ func withSharingCodec() grpc.ServerOption {
 func (c sharingCodec) Marshal(message any) (mem.BufferSlice, error) {
 	response, _ := message.(proto.Message)
 	shared := sharedBytes(response)
-	if shared < sharedTotalBytesMin {
+	size := proto.Size(response)
+	var e pieceEncoder
+	switch {
+	case shared >= sharedTotalBytesMin:
+		e.open = make([]byte, 0, size-shared)
+		e.fields(response)
+	case size > pooledBytesMax:
+		e.open = make([]byte, 0, size)
+		e.standard(response)
+	default:
 		return c.CodecV2.Marshal(message)
 	}
-	e := pieceEncoder{open: make([]byte, 0, proto.Size(response)-shared)}
-	e.fields(response)
 	return append(e.pieces, mem.SliceBuffer(e.open)), e.err
 }
 

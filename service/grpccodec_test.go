@@ -82,6 +82,17 @@ func FuzzResponsesAreEncodedAsTheStandardEncoderDoes(f *testing.F) {
 	})
 }
 
+func TestALongResponseGetsABufferOfItsOwnSize(t *testing.T) {
+	codec := sharingCodec{encoding.GetCodecV2(grpcproto.Name)}
+	encoded, err := codec.Marshal(&api.PutRequest{Value: make([]byte, 33<<10)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := cap(encoded[0].ReadOnlyData()), encoded.Len(); got != want {
+		t.Errorf("got a buffer of %d bytes, want %d", got, want)
+	}
+}
+
 func BenchmarkEncodingAResponse(b *testing.B) {
 	standard := encoding.GetCodecV2(grpcproto.Name)
 	for _, shape := range [][2]int{{1, 100}, {64, 100}, {1, 4096}, {64, 512}, {64, 4096}, {1, 1 << 20}} {

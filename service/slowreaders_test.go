@@ -122,3 +122,39 @@ func TestSlowReadersOverGRPCHoldNoCopyOfLongValues(t *testing.T) {
 		})
 	}
 }
+
+func TestASlowWatcherOfSmallValuesCostsAtMostHalfAMegabyte(t *testing.T) {
+	const watchers, changes, want = 20, 3000, 500_000
+	for _, shape := range []struct{ keyBytes, valueBytes, perTransaction int }{
+		{8, 0, 128}, {16, 100, 128}, {16, 480, 125}, {16, 480, 8}, {16, 520, 125}, {200, 511, 128}, {1024, 512, 128},
+	} {
+		fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+			write := &api.TransactRequest{}
+			for i := range shape.perTransaction {
+				key := fmt.Sprintf("%0*d", shape.keyBytes, i)
+				write.Changes = append(write.Changes, &api.Change{Key: key, Value: make([]byte, shape.valueBytes)})
+			}
+			for range changes / shape.perTransaction {
+				expect.Success(c, expect.ErrOf(fixtures.RequestsOf(c.Services[1]).Transact(c.Ctx, write)))
+			}
+			overGRPC := api.NewKeyValueClient(c.Dial(1, grpc.WithStaticStreamWindowSize(64<<10)))
+			for name, start := range map[string]func(){
+				"gRPC": func() { expect.Success(c, expect.ErrOf(overGRPC.Watch(c.Ctx, &api.WatchRequest{After: new(uint64(0))}))) },
+				"HTTP": func() {
+					r := httptest.NewRequestWithContext(c.Ctx, http.MethodGet, "/v1/watch?after=0", nil)
+					go c.Services[1].Handler().ServeHTTP(stalledResponse{httptest.NewRecorder(), r}, r)
+				},
+			} {
+				before := retainedBytes()
+				for range watchers {
+					start()
+				}
+				got := (retainedBytes() - before) / watchers
+				c.Logf("%s, %+v: %d bytes for each watcher", name, shape, got)
+				if got > want {
+					c.Errorf("%s, %+v: got %d bytes for each watcher, want at most %d", name, shape, got, want)
+				}
+			}
+		})
+	}
+}

@@ -51,6 +51,10 @@ import (
 const (
 	// watchBatchEvents is how many changes a watcher reads from the history at a time.
 	watchBatchEvents = 512
+	// responsesPerPage says into how many responses a page of changes is divided. A slow watcher holds several encoded
+	// responses, so they must be short. Reading as little at a time would let a watcher fall behind on a busy server,
+	// because each read waits for the main loop.
+	responsesPerPage = 64
 	// unmatchedMax is how many changes of other keys may pass before a watcher is sent an empty response with the
 	// present revision. Without that response, the history might no longer reach back to where the client would resume.
 	// If there are many watchers, the response may come later: see [changesPerProgress].
@@ -85,8 +89,8 @@ func (k watchedKeys) has(key string) bool {
 type watcher struct {
 	*Store
 	prefix watchedKeys
-	// after is the watcher's position: each change up to this revision has been put into a response, or is of another
-	// key.
+	// after is the watcher's position: each change up to this revision has been put into a response, is pending, or is
+	// of another key.
 	after uint64
 	// sent is the revision of the last response.
 	sent uint64
@@ -94,6 +98,8 @@ type watcher struct {
 	matched uint64
 	// events is the buffer that each pull reuses.
 	events []kv.Event
+	// pending is the part of events that has yet to be put into a response. It consists of whole transactions.
+	pending []kv.Event
 	// keepAlive says that an empty response is sent whenever the watch has been idle for a while, because proxies close
 	// idle connections.
 	keepAlive bool
@@ -224,7 +230,7 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 		if due || len(response.Events) > 0 || response.Revision-w.sent >= unmatchedMax {
 			sentAt, err = time.Now(), w.deliver(ctx, response, responses, failed)
 		}
-		for err == nil {
+		for err == nil && len(w.pending) == 0 {
 			var heartbeat *api.WatchResponse
 			heartbeat, err = w.sleep(ctx, sentAt)
 			if err != nil || heartbeat == nil {
@@ -327,45 +333,60 @@ func (w *watcher) deliver(
 	}
 }
 
-// next reads a batch of changes from the history, and advances the watcher's position. It returns a response with the
-// changes that the client wants, which may be none. The response ends at the end of a transaction, once it has more
-// than a page of keys and values.
+// next returns the next response, with the changes that the client wants, which may be none. It reads the history only
+// if no changes are pending.
 func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
+	if len(w.pending) == 0 {
+		if err := w.readBatch(ctx); err != nil {
+			return nil, err
+		}
+	}
+	response := &api.WatchResponse{Cluster: w.cluster(), Revision: w.after}
+	bytes := 0
+	for len(w.pending) > 0 {
+		e := w.pending[0]
+		w.pending[0], w.pending = kv.Event{}, w.pending[1:]
+		response.Events = append(response.Events, &api.Event{Item: operations.ItemOf(&e.Item), Deleted: e.Deleted, More: e.More})
+		bytes += len(e.Key) + len(e.Value)
+		if !e.More && len(w.pending) > 0 && bytes > operations.PageBytes()/responsesPerPage {
+			response.Revision = e.Revision
+			break
+		}
+	}
+	return response, nil
+}
+
+// readBatch reads changes from the history, advances the watcher's position, and makes the changes that the client wants
+// pending. It stops at the end of a transaction, once they have more than a page of keys and values.
+func (w *watcher) readBatch(ctx context.Context) error {
 	events, err := w.pull(ctx, watchBatchEvents)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	response := &api.WatchResponse{Cluster: w.cluster()}
 	bytes, whole := 0, len(events)
-	// A transaction that the batch has only in part is left for the next response.
+	// A transaction that the batch has only in part is left for the next batch.
 	for whole > 0 && events[whole-1].More {
 		whole--
 	}
-	// open is the response's last event, for as long as the transaction of that event continues.
-	var open *api.Event
-	for i := range events[:whole] {
-		e := &events[i]
+	w.pending = events[:0]
+	for _, e := range events[:whole] {
 		w.after = e.Revision
 		if w.prefix.has(e.Key) {
 			w.matched = e.Revision
-			if open != nil {
-				open.More = true
-			}
-			open = &api.Event{Item: operations.ItemOf(&e.Item), Deleted: e.Deleted}
-			response.Events = append(response.Events, open)
+			w.pending = append(w.pending, e)
 			bytes += len(e.Key) + len(e.Value)
 		}
-		if e.More {
+		if e.More || len(w.pending) == 0 {
 			continue
 		}
-		open = nil
+		// For the client, the transaction ends with the last change that it wants.
+		w.pending[len(w.pending)-1].More = false
 		if bytes > operations.PageBytes() {
 			break
 		}
 	}
-	response.Revision = w.after
-	clear(events)
-	return response, nil
+	clear(events[len(w.pending):])
+	return nil
 }
 
 // pull reads up to limit events from the history, beginning with the first that may have the prefix. The result is
