@@ -15,7 +15,6 @@ import (
 // These names are for the tests that run whole services, which must be in another package.
 
 const (
-	ListsMax            = listsMax
 	MonitorInterval     = monitorInterval
 	ReservationTime     = reservationTime
 	ReservedTTLMax      = reservedTTLMax
@@ -41,8 +40,6 @@ func (r *quotaReserve) Take(w operations.Write, view kv.View, now time.Time) boo
 }
 
 func (s *Store) CheckLeader(ctx context.Context) error { return s.checkLeader(ctx) }
-
-func (s *Store) Lists() *atomic.Int32 { return &s.lists }
 
 func (s *sleepers) ByPrefix() map[watchedKeys]*trackedPrefix { return s.byPrefix }
 
