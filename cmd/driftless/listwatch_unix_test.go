@@ -41,6 +41,33 @@ func TestCtrlCDuringAListAlsoEndsItsWatch(t *testing.T) {
 	}
 }
 
+func TestCtrlCEndsACommandWhoseReaderHasStalled(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.shell("printf %0500000d 0 | driftless put a") // It is more than a pipe holds.
+	for _, line := range []string{
+		"kv list", "kv list --watch", "kv export", "kv get a", "kv watch --after 0", "cluster backup -", "sim --seeds 1 --verbose",
+	} {
+		command := u.command(strings.Fields(line)...)
+		out, err := command.StdoutPipe()
+		command.Stderr = command.Stdout
+		if err := errors.Join(err, command.Start()); err != nil {
+			t.Fatal(err)
+		}
+		watchdog := time.AfterFunc(testTimeout, func() { _ = command.Process.Kill() })
+		_, err = out.Read(make([]byte, 1))
+		if err := errors.Join(err, command.Process.Signal(os.Interrupt)); err != nil {
+			t.Error(err)
+		}
+		if got := command.Wait(); command.ProcessState.ExitCode() != cli.ExitInterrupted {
+			t.Errorf("%s: got %v, want the exit code %d", line, got, cli.ExitInterrupted)
+		}
+		watchdog.Stop()
+	}
+}
+
 func TestAListWaitsForAReaderThatIsSlowerThanItsTimeout(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -44,5 +44,8 @@ func MayHaveHappened(err error) bool {
 // An OutputError means that a result could not be written, which is no fault of the cluster.
 type OutputError struct{ error }
 
+// Unwrap returns the error of the write.
+func (e *OutputError) Unwrap() error { return e.error }
+
 // OutputFailed marks an error as an [OutputError].
 func OutputFailed(err error) error { return &OutputError{error: err} }

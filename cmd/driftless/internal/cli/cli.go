@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/driftless-raft/driftless/internal/progress"
 )
@@ -30,15 +31,20 @@ type Streams struct {
 	Err io.Writer
 
 	display *progress.Display // nil unless standard error is a terminal
+	// interrupt tells Out and Err that a signal has arrived. It is nil before ForPeople.
+	interrupt func()
 }
 
 // ForPeople returns streams whose messages pass through [AsText]. On a terminal, the progress line is hidden while a
-// message is printed.
+// message is printed. A stalled reader can't keep the command from ending: see [Streams.NotifyContext].
 func (s Streams) ForPeople() Streams {
 	if terminal := s.ErrFile(); IsTerminal(terminal) && os.Getenv("TERM") != "dumb" {
 		s.display = &progress.Display{Terminal: terminal}
 	}
-	s.Err = textWriter{to: s.Err, display: s.display}
+	interrupted := make(chan struct{})
+	s.interrupt = sync.OnceFunc(func() { close(interrupted) })
+	s.Out = interruptible(s.Out, interrupted)
+	s.Err = textWriter{to: interruptible(s.Err, interrupted), display: s.display}
 	return s
 }
 

@@ -74,14 +74,12 @@ func (s Streams) IsInteractive() bool {
 }
 
 // WritesToTerminal reports whether standard output is a terminal, which would obey the control characters in raw data.
-func (s Streams) WritesToTerminal() bool {
-	out, _ := s.Out.(*os.File)
-	return IsTerminal(out)
-}
+func (s Streams) WritesToTerminal() bool { return IsTerminal(s.OutFile()) }
 
 // WritesToFile reports whether standard output is a regular file, so that neither it nor a pager uses the terminal.
-func (s Streams) WritesToFile() bool {
-	file, _ := s.Out.(*os.File)
+func (s Streams) WritesToFile() bool { return isRegular(s.OutFile()) }
+
+func isRegular(file *os.File) bool {
 	info, err := file.Stat()
 	return err == nil && info.Mode().IsRegular()
 }

@@ -34,14 +34,10 @@ func (w textWriter) Write(text []byte) (int, error) {
 }
 
 // ErrFile returns standard error without [AsText]: for a line of progress, a log, or another program.
-func (s Streams) ErrFile() *os.File {
-	to := s.Err
-	if text, is := to.(textWriter); is {
-		to = text.to
-	}
-	file, _ := to.(*os.File)
-	return file
-}
+func (s Streams) ErrFile() *os.File { return fileOf(s.Err) }
+
+// OutFile returns standard output as a file, for another program.
+func (s Streams) OutFile() *os.File { return fileOf(s.Out) }
 
 func isControl(r rune) bool {
 	return unicode.IsControl(r) && r != '\n' && r != '\t' || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)

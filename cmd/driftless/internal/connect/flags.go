@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -106,7 +105,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 	if _, isSet := os.LookupEnv("DRIFTLESS_PROXY"); isSet && t.Proxy == "" {
 		return s.Fail(cli.ExitUsage, errors.New("DRIFTLESS_PROXY is empty: set it to a URL or to 'none', or unset it"))
 	}
-	interrupted, stop := signal.NotifyContext(cmp.Or(t.Interrupted, context.Background()), os.Interrupt)
+	interrupted, stop := s.NotifyContext(cmp.Or(t.Interrupted, context.Background()), os.Interrupt)
 	defer stop()
 	known, err := t.chosenContext()
 	if err != nil {

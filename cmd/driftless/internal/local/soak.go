@@ -81,7 +81,7 @@ func (c *SoakCommand) Run(s cli.Streams) error {
 		options.Calendar = s.Err
 	}
 	signal.Ignore(syscall.SIGPIPE) // The run must clean up even if the program that reads its output has exited.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := s.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	report := soak.Run(ctx, options)
 	if err := s.Print(c.JSON, report); err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -96,7 +95,7 @@ func (u *UpCommand) location() (directory, name string, err error) {
 
 // Run runs a cluster until a signal arrives.
 func (u *UpCommand) Run(s cli.Streams) error {
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	interrupted, stop := s.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	directory, name, err := u.location()
 	if err != nil {

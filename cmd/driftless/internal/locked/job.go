@@ -23,7 +23,7 @@ type job struct {
 
 func (j job) command(s cli.Streams) *exec.Cmd {
 	command := exec.Command(j.Arguments[0], j.Arguments[1:]...)
-	command.Stdin, command.Stdout, command.Stderr, command.Env = s.In, s.Out, s.ErrFile(), j.Environment
+	command.Stdin, command.Stdout, command.Stderr, command.Env = s.In, s.OutFile(), s.ErrFile(), j.Environment
 	return command
 }
 

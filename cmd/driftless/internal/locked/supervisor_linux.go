@@ -121,7 +121,7 @@ func startSupervisor(s cli.Streams, atTerminal bool) (*exec.Cmd, *os.File, error
 	supervisor := &exec.Cmd{
 		Path:  "/proc/self/exe", // An upgrade may have replaced the program's file during the wait.
 		Args:  []string{supervisorName, supervisorFlag, strconv.Itoa(ends[1])},
-		Stdin: s.In, Stdout: s.Out, Stderr: s.ErrFile(),
+		Stdin: s.In, Stdout: s.OutFile(), Stderr: s.ErrFile(),
 		SysProcAttr: &syscall.SysProcAttr{Setsid: !atTerminal},
 	}
 	if err := supervisor.Start(); err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"runtime/debug"
 	"time"
 
@@ -89,7 +88,7 @@ func (c *ExploreCommand) options() *explore.Options {
 
 // Run explores.
 func (c *ExploreCommand) Run(s cli.Streams) error {
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	interrupted, stop := s.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	o := c.options()
 	if o.Memory > 0 {

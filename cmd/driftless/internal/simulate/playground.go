@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"path"
 	"path/filepath"
 	"strings"
@@ -39,7 +38,7 @@ Exit codes: 0 stopped, 1 the simulator could not be built, 2 the address can't b
 
 // Run serves the page, or writes it.
 func (c *PlaygroundCommand) Run(s cli.Streams) error {
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	interrupted, stop := s.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	made, err := simulators(interrupted, s, c.Plain)
 	if err != nil {
