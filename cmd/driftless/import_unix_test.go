@@ -3,6 +3,8 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -26,6 +28,14 @@ func TestKeysMoveWithoutASilentLoss(t *testing.T) {
 		"keys only":       {"driftless put a kept; " + keysOnly + " || driftless get a", "kept"},
 		"erasing allowed": {"driftless put a 1; " + keysOnly + " --empty-values", "wrote 1 key"},
 		"a lock":          {"driftless put a 1 --ttl 1h; driftless export | driftless import 2>&1", "left out 1 key"},
+
+		"locks among other keys": {
+			`driftless put b held --ttl 1h; driftless put d held; driftless put e old; driftless put c1 longer
+			printf '{"key":"%s","value":"new","ttl":"%s"}\n' a 1h b 1h c 2h d 1h e forever c 3h | driftless import 2>&1
+			for key in a b c d e; do printf '%s ' $(driftless get $key); done; driftless export c`,
+			"left out 3 keys with a TTL, because the import does not overwrite existing keys that might be locks\n" +
+				`wrote 3 keys` + "\n" + `new held new held new {"key":"c","value":"new","revision":6,"ttl":"2h0m0s"}`,
+		},
 
 		"the longest conditional revert": {
 			"k=$(printf %0505d 0); printf %01048576d 0 | driftless put $k; driftless cluster backup saved; driftless put $k bad" + revert,
@@ -61,5 +71,25 @@ func TestTheNameOfAFileIsPrintedAsText(t *testing.T) {
 	got := u.shell("f='a\x1bc'; mv backup $f; driftless cluster inspect $f; driftless import $f 2>&1 || true")
 	if want := `a\x1bc`; strings.Count(got, want) != 2 {
 		t.Errorf("got %q, want %s in the result and in the error", got, want)
+	}
+}
+
+func TestAnImportWritesKeysWithATTLInOneTransaction(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.shell(`printf '{"key":"%s","value":"","ttl":"%s"}\n' a 1h b forever c 2h | driftless import`)
+	watch := u.command("kv", "watch", "--after", "0", "--json")
+	out, err := watch.StdoutPipe()
+	if err := errors.Join(err, watch.Start()); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = watch.Process.Kill(), watch.Wait() }()
+	events := json.NewDecoder(out)
+	for _, want := range []bool{true, true, false} {
+		var got struct{ More bool }
+		if err := events.Decode(&got); err != nil || got.More != want {
+			t.Errorf("got more=%v (%v), want %v", got.More, err, want)
+		}
 	}
 }

@@ -150,7 +150,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 	for _, warning := range survey.Warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
 	}
-	all := &batch{flags: &i.Flags}
+	all := &batch{flags: &i.Flags, skipsExisting: true}
 	i.TimeoutPerStep = true
 	i.Progress = func(*clusterview.Status) meter.Step { return meter.Keys(all.done.Load(), survey.Keys, "stored") }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
@@ -177,8 +177,5 @@ func importOne(all *batch, c *api.Change) error {
 	if c.GetTtlMs() <= 0 {
 		return all.add(changeOf(c))
 	}
-	if err := all.flush(); err != nil {
-		return err
-	}
-	return cmp.Or(all.add(changeOf(c), client.Condition{Key: c.GetKey()}), all.send(true))
+	return all.add(changeOf(c), client.Condition{Key: c.GetKey()})
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -203,6 +204,9 @@ type batch struct {
 	context context.Context
 	client  *client.Client
 	flags   *connect.Flags
+	// skipsExisting says that each condition requires a change's key to be absent, and that the change is left out if the
+	// key exists. Otherwise a failed condition is an error.
+	skipsExisting bool
 
 	conditions []client.Condition
 	changes    []client.Change
@@ -222,18 +226,9 @@ func (b *batch) add(change client.Change, conditions ...client.Condition) error 
 	return nil
 }
 
-func (b *batch) flush() error { return b.send(false) }
-
-// send commits the batch's changes. A failed condition is an error, unless optional is set.
-func (b *batch) send(optional bool) error {
-	if len(b.changes) == 0 {
-		return nil
-	}
-	done, err := b.client.Transact(b.context, b.conditions, b.changes...)
-	if err == nil && !done.Applied && !optional {
-		err = fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
-	}
-	switch {
+// flush commits the batch's changes.
+func (b *batch) flush() error {
+	switch err := b.commit(); {
 	case err != nil && b.done.Load() > 0:
 		return operator.Partial(fmt.Errorf("only the first %s %s certainly written: %s; run the same command again",
 			wording.Plural(b.done.Load(), "key"), wording.Agree(b.done.Load(), "is", "are"), operator.MessageOf(err)))
@@ -241,10 +236,43 @@ func (b *batch) send(optional bool) error {
 		return err
 	}
 	return b.flags.Working(func() error {
-		if done.Applied {
-			b.done.Add(uint64(len(b.changes)))
-		}
+		b.done.Add(uint64(len(b.changes)))
 		b.conditions, b.changes, b.bytes = nil, nil, 0
 		return nil
 	})
+}
+
+func (b *batch) commit() error {
+	for len(b.changes) > 0 {
+		done, err := b.client.Transact(b.context, b.conditions, b.changes...)
+		switch {
+		case err != nil || done.Applied:
+			return err
+		case !b.skipsExisting:
+			return fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
+		}
+		b.dropExisting(done.Failed)
+	}
+	return nil
+}
+
+// dropExisting removes the change whose condition has failed, and the other conditional changes whose keys exist. A
+// transaction names only its first failed condition, so a repeated import would otherwise need one for each key.
+func (b *batch) dropExisting(failed int) {
+	existing := make([]string, len(b.conditions))
+	existing[failed] = b.conditions[failed].Key
+	var reads sync.WaitGroup
+	for i := failed + 1; i < len(existing); i++ {
+		reads.Go(func() {
+			key := b.conditions[i].Key
+			// If the read fails, the next transaction finds out whether the key exists.
+			page, _ := b.client.Range(b.context, client.Range{Prefix: key, Limit: 1, KeysOnly: true})
+			if len(page.Items) > 0 && page.Items[0].Key == key {
+				existing[i] = key
+			}
+		})
+	}
+	reads.Wait()
+	b.conditions = slices.DeleteFunc(b.conditions, func(c client.Condition) bool { return slices.Contains(existing, c.Key) })
+	b.changes = slices.DeleteFunc(b.changes, func(c client.Change) bool { return slices.Contains(existing, c.Key) })
 }
