@@ -30,8 +30,9 @@ type Export struct {
 const entryBytesMax = 8 << 20
 
 var (
-	etcdStart = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count)"`)
-	listStart = regexp.MustCompile(`^\s*\[`)
+	etcdStart  = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count)"`)
+	listStart  = regexp.MustCompile(`^\s*\[`)
+	otherStart = regexp.MustCompile(`^\s*[^\s[{]`)
 )
 
 // Read calls each for every key, and holds only one key in memory at a time. An error in the input names its line.
@@ -65,6 +66,8 @@ func (r *exportReader) readAll(from io.Reader) error {
 		return errors.New("the input is empty: check that the command that wrote it has succeeded")
 	case err == nil || r.stopped:
 		return err
+	case otherStart.Match(start):
+		return errors.New("the input is not JSON with keys: give etcdctl the flag '-w json', or use 'kv export' of Driftless or Consul")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("the text ends too early")
 	}

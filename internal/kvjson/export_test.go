@@ -40,6 +40,11 @@ var exports = []struct{ name, text, want string }{
 	{"a first half", `{"key":"a","value":"\ud83d\u0041"}`, invalid + "invalid surrogate pair `\\ud83d"},
 	{"both halves", `{"key":"a","value":"\ud83d\uDE00\\ud83d\ufffd"}`, "a=\U0001F600\\ud83d\ufffd/-1 <nil>"},
 	{"cut UTF-16", "\xfe\xff\x00[\x00]\x00", "line 1: invalid character"},
+	{"etcdctl get --hex", `\x61` + "\n" + `\x31`, "the input is not JSON with keys"},
+	{"etcdctl get -w fields", `"ClusterID" : 7`, "the input is not JSON with keys"},
+	{"hexadecimal keys", `{"kvs":[{"key":"\\x61"}]}`, invalid + `"/key" is not base64`},
+	{"a number as a key", `{"key":1}`, invalid + `"/key" has a value of the wrong type`},
+	{"a number as an entry", `{"kvs":[3]}`, invalid + "an object is expected"},
 	{"a bracket", `{"key":"a","value":"1"}` + "\n]", "a=1/-1 line 2: "},
 }
 

@@ -4,6 +4,7 @@ package kvjson
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -133,11 +134,26 @@ func reworded(err error) error {
 		return nil
 	}
 	_, cause, _ := strings.Cut(err.Error(), ": ")
-	// The library reports a misspelt name as a string that does not fit a Go type, which hides the cause.
-	if wrong, is := errors.AsType[*json.SemanticError](err); is && errors.Is(err, json.ErrUnknownName) {
-		cause = fmt.Sprintf("unknown field %q", wrong.JSONPointer.LastToken())
+	// The library describes these errors by Go types, which mean nothing to the author of the JSON.
+	if wrong, is := errors.AsType[*json.SemanticError](err); is {
+		cause = describe(wrong)
 	}
 	return fmt.Errorf("the JSON is invalid: %s", cause)
+}
+
+// describe says which value does not fit, and why.
+func describe(wrong *json.SemanticError) string {
+	switch {
+	case errors.Is(wrong, json.ErrUnknownName):
+		return fmt.Sprintf("unknown field %q", wrong.JSONPointer.LastToken())
+	case wrong.JSONPointer == "":
+		return "an object is expected"
+	case errors.As(wrong, new(base64.CorruptInputError)):
+		return fmt.Sprintf("%q is not base64", wrong.JSONPointer)
+	case wrong.Err != nil:
+		return fmt.Sprintf("%q has a wrong value: %v", wrong.JSONPointer, wrong.Err)
+	}
+	return fmt.Sprintf("%q has a value of the wrong type", wrong.JSONPointer)
 }
 
 // asUTF8 removes a byte order mark, and converts UTF-16 to UTF-8. It passes other bytes on unchanged, so that [Decode]
