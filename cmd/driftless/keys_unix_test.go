@@ -4,6 +4,7 @@ package main
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -44,6 +45,21 @@ func TestAScriptGetsTheRemainingTimeOnlyAsJSON(t *testing.T) {
 	} {
 		if got := u.shell("driftless " + line); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s: got %q, want a match of %q", line, got, want)
+		}
+	}
+}
+
+func TestATransactionDoesNotSilentlyCutAKeyAtAnEqualsSign(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	for _, c := range []struct{ flags, want string }{
+		{"--if a=b=0 --put a=b=1", `driftless: nothing was changed, because --put sets the key "a"`},
+		{"--put dt=2027/offset=10", `driftless: --put sets the key "dt"`},
+		{"--if url=0 --put url=http://db/x?y=1 --put base64=a/b0YQ== --put dsn=host=db", "done at revision 4"},
+	} {
+		if got := u.shell("set -f; driftless kv transact " + c.flags + " 2>&1 || true"); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.flags, got, c.want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,11 +113,11 @@ func (t *transactCommand) parse(s cli.Streams) (conditions []client.Condition, c
 		conditions = append(conditions, client.Condition{Key: text[:at], Revision: revision})
 	}
 	for _, text := range t.Put {
-		key, value, has := strings.Cut(text, "=")
-		if !has {
-			return nil, nil, fmt.Errorf("--put is %q, and must be KEY=VALUE", text)
+		change, err := parsePut(s, text, conditions)
+		if err != nil {
+			return nil, nil, err
 		}
-		changes = append(changes, client.Change{Key: key, Value: []byte(value)})
+		changes = append(changes, change)
 	}
 	for _, key := range t.Del {
 		changes = append(changes, client.Change{Key: key, Delete: true})
@@ -125,6 +126,26 @@ func (t *transactCommand) parse(s cli.Streams) (conditions []client.Condition, c
 		return nil, nil, errors.New("the transaction is empty: give --if, --put, --del or --file")
 	}
 	return conditions, changes, nil
+}
+
+// restOfKey matches a value that looks like the rest of a key such as dt=2027/offset, followed by that key's value.
+var restOfKey = regexp.MustCompile(`^[\w.-]+/[\w./-]+=[^=]`)
+
+// parsePut splits KEY=VALUE at the first equals sign, because many values have further ones. It refuses the text if a
+// condition shows that a longer key is meant, and only warns if the text merely looks so.
+func parsePut(s cli.Streams, text string, conditions []client.Condition) (client.Change, error) {
+	const advice = "--put sets the key %q, which ends at the first equals sign: use --file to set a key that has one"
+	key, value, has := strings.Cut(text, "=")
+	namesLongerKey := func(c client.Condition) bool { return c.Key != key && strings.HasPrefix(text, c.Key+"=") }
+	switch {
+	case !has:
+		return client.Change{}, fmt.Errorf("--put is %q, and must be KEY=VALUE", text)
+	case slices.ContainsFunc(conditions, namesLongerKey):
+		return client.Change{}, fmt.Errorf("nothing was changed, because "+advice, key)
+	case restOfKey.MatchString(value):
+		fmt.Fprintf(s.Err, "driftless: "+advice+"\n", key)
+	}
+	return client.Change{Key: key, Value: []byte(value)}, nil
 }
 
 func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) {
