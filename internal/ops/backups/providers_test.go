@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -73,12 +74,80 @@ func inProcessBucket(t *testing.T, host string) (*bucket, *inProcessS3) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &bucket{client: client, name: "backups", copyBytesMax: singleCopyBytesMax}, service
+	return &bucket{client: client, name: "backups"}, service
 }
 
 func TestTheClientAcceptsABackupToGoogleCloudStorage(t *testing.T) {
 	b, _ := inProcessBucket(t, "storage.googleapis.com")
 	expectBackup(t, b, storeOf())
+}
+
+func TestABackupOfMoreThan5GiBIsRenamedOnGoogleCloudStorage(t *testing.T) {
+	b, service := inProcessBucket(t, "storage.googleapis.com")
+	s3 := service.handler
+	// Google copies an object of any size in one request, and has no UploadPartCopy.
+	service.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Header.Get("X-Amz-Copy-Source") != "" && r.URL.Query().Has("uploadId"):
+			http.Error(w, "<Error><Code>NotImplemented</Code></Error>", http.StatusBadRequest)
+		case r.Method == http.MethodHead && strings.HasSuffix(r.URL.Path, unverifiedSuffix):
+			w.Header().Set("Content-Length", strconv.FormatInt(6<<30, 10))
+			w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		default:
+			s3.ServeHTTP(w, r)
+		}
+	})
+	expectBackup(t, b, storeOf())
+}
+
+func TestABackupThatTheServiceDoesNotCopyFailsWithTheReason(t *testing.T) {
+	b, service := inProcessBucket(t, "s3.test")
+	s3 := service.handler
+	service.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Amz-Copy-Source") != "" {
+			http.Error(w, "<Error><Code>AccessDenied</Code><Message>no copies</Message></Error>", http.StatusForbidden)
+			return
+		}
+		s3.ServeHTTP(w, r)
+	})
+	config, _ := leaderConfig(t, b, storeOf())
+	expectFailure(t, config, "can't be renamed: no copies")
+}
+
+func TestRequestsGoToTheEndpointThatIsSet(t *testing.T) {
+	for _, c := range []struct{ endpoint, region, want string }{
+		{"https://s3.eu-central-1.amazonaws.com", "eu-central-1", "backups.s3.eu-central-1.amazonaws.com"},
+		{"https://s3.eu-central-1.amazonaws.com", "", "backups.s3.eu-central-1.amazonaws.com"},
+		{"https://s3.dualstack.eu-central-1.amazonaws.com", "", "backups.s3.dualstack.eu-central-1.amazonaws.com"},
+		{"https://s3-fips.us-east-2.amazonaws.com", "", "backups.s3-fips.us-east-2.amazonaws.com"},
+		{"https://s3.eusc-de-east-1.amazonaws.eu", "eusc-de-east-1", "s3.eusc-de-east-1.amazonaws.eu"},
+		{"https://own.elb.us-east-1.amazonaws.com", "home", "own.elb.us-east-1.amazonaws.com"},
+		{"", "us-east-1", "backups.s3.dualstack.us-east-1.amazonaws.com"},
+		{"", "cn-north-1", "backups.s3.dualstack.cn-north-1.amazonaws.com.cn"},
+	} {
+		useEndpoint(t, c.endpoint)
+		t.Setenv("AWS_REGION", c.region)
+		// With a known region, presigning sends nothing.
+		got, err := mustBucket(t, "backups").client.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil)
+		if err != nil || got.Host != c.want {
+			t.Errorf("%q in %q: got %v and %v, want the host %s", c.endpoint, c.region, got, err, c.want)
+		}
+	}
+}
+
+func TestARegionWhoseRequestsWouldGoToAnotherRegionIsRefused(t *testing.T) {
+	for _, c := range []struct{ endpoint, region, named string }{
+		{"", "eusc-de-east-1", "eusc-de-east-1"},
+		{"", "auto", "auto"},
+		{"https://s3.eu-central-1.amazonaws.com", "eu-centrl-1", "eu-centrl-1"},
+		{"https://s3.xx-north-9.amazonaws.com", "", "xx-north-9"},
+	} {
+		useEndpoint(t, c.endpoint)
+		t.Setenv("AWS_REGION", c.region)
+		if _, err := ParseDestination("s3://backups"); err == nil || !strings.Contains(err.Error(), strconv.Quote(c.named)) {
+			t.Errorf("%q in %q: got %v, want a refusal of %s", c.endpoint, c.region, err, c.named)
+		}
+	}
 }
 
 func TestTheManualAndTheAWSExampleAllowEveryRequestOfABackup(t *testing.T) {
@@ -93,6 +162,16 @@ func TestTheManualAndTheAWSExampleAllowEveryRequestOfABackup(t *testing.T) {
 			if name, _ := action.(string); !strings.Contains(string(text), quote+name+quote) {
 				t.Errorf("%s lacks %s, which a backup needs", path, name)
 			}
+		}
+	}
+}
+
+func TestTheManualAndTheAWSExampleExpireNoncurrentVersions(t *testing.T) {
+	for path, rule := range map[string]string{
+		"docs/operate/backups.md": "NoncurrentVersionExpiration", "deploy/aws/data.tf": "noncurrent_version_expiration",
+	} {
+		if text, err := os.ReadFile("../../../" + path); err != nil || !strings.Contains(string(text), rule) {
+			t.Errorf("%s lacks %s, without which a versioned bucket grows forever (%v)", path, rule, err)
 		}
 	}
 }

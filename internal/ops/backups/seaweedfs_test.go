@@ -4,9 +4,14 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +62,48 @@ func startSeaweedFS(t *testing.T) {
 	}
 }
 
+// checkCopyInParts takes a backup through a proxy that refuses a copy in one request, as Amazon does above 5 GiB.
+func checkCopyInParts(t *testing.T) {
+	direct := os.Getenv("AWS_ENDPOINT_URL")
+	server, err := url.Parse(direct)
+	if err != nil {
+		t.Fatal(err)
+	}
+	onward := httputil.NewSingleHostReverseProxy(server)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Amz-Copy-Source") != "" && !r.URL.Query().Has("uploadId") {
+			http.Error(w, "<Error><Code>InvalidRequest</Code></Error>", http.StatusBadRequest)
+			return
+		}
+		onward.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	t.Setenv("AWS_ENDPOINT_URL", proxy.URL)
+	expectBackup(t, mustBucket(t, "backups/large"), largeStore())
+	t.Setenv("AWS_ENDPOINT_URL", direct)
+}
+
+// checkVersionedBucket shows why the manual asks for a lifecycle rule: the deleted upload stays as a noncurrent version.
+func checkVersionedBucket(t *testing.T) {
+	b := mustBucket(t, "versioned")
+	if err := b.client.MakeBucket(t.Context(), b.name, minio.MakeBucketOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.client.EnableVersioning(t.Context(), b.name); err != nil {
+		t.Fatal(err)
+	}
+	expectBackup(t, b, storeOf())
+	var kept []string
+	for version := range b.client.ListObjectsIter(t.Context(), b.name, minio.ListObjectsOptions{WithVersions: true}) {
+		if !version.IsLatest && version.Size > 0 {
+			kept = append(kept, version.Key)
+		}
+	}
+	if len(kept) != 1 || !strings.HasSuffix(kept[0], unverifiedSuffix) {
+		t.Errorf("got the noncurrent versions %q, want the upload", kept)
+	}
+}
+
 func TestBackupsWorkWithARealS3Server(t *testing.T) {
 	if *seaweedFS == "" {
 		t.Skip("install conda-forge's seaweedfs, and pass -seaweedfs=PATH/weed")
@@ -64,9 +111,8 @@ func TestBackupsWorkWithARealS3Server(t *testing.T) {
 	startSeaweedFS(t)
 	checkBucket(t, mustBucket(t, "backups/my prod"), largeStore())
 
-	inParts := mustBucket(t, "backups/large")
-	inParts.copyBytesMax = 0 // as if the backup had more than 5 GiB
-	expectBackup(t, inParts, largeStore())
+	checkCopyInParts(t)
+	checkVersionedBucket(t)
 
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
 	config, _ := leaderConfig(t, mustBucket(t, "backups"), storeOf())
