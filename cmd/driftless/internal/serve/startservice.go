@@ -7,9 +7,12 @@ import (
 	"log/slog"
 	"time"
 
+	"go.opentelemetry.io/otel"
+
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -27,6 +30,13 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 		if err != nil {
 			return nil, nil, err
 		}
+		// OpenTelemetry's own handler would print a plain line for every failed batch, whatever the log's format.
+		var warnings ratelog.Logger
+		otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
+			if warnings.Admits("", time.Hour) {
+				configuration.Server.Logger.Warn("traces can't be exported", "error", err)
+			}
+		}))
 		configuration.Tracing, configuration.TraceRate = traces, s.TraceRate
 		ends = func() {
 			ctx, cancel := context.WithTimeout(context.Background(), traceFlushTimeout)
