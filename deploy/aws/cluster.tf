@@ -18,6 +18,7 @@ resource "aws_eks_cluster" "driftless" {
 resource "aws_eks_node_group" "zone" {
   for_each        = local.zones
   cluster_name    = aws_eks_cluster.driftless.name
+  version         = aws_eks_cluster.driftless.version # Otherwise the nodes would keep their first version.
   node_group_name = each.key
   node_role_arn   = aws_iam_role.of["nodes"].arn
   subnet_ids      = [aws_subnet.nodes[each.key].id]
