@@ -11,7 +11,7 @@ tests:
       - eval_time: 5m
         alertname: DriftlessNoLeader
         exp_alerts:
-          - exp_labels: {job: "production/driftless", severity: "critical"}
+          - exp_labels: {job: "production/driftless", namespace: "production", severity: "critical"}
             exp_annotations:
               summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
@@ -37,7 +37,7 @@ tests:
       - eval_time: 15m
         alertname: DriftlessNoLeader
         exp_alerts:
-          - exp_labels: {job: "production/driftless", severity: "critical"}
+          - exp_labels: {job: "production/driftless", namespace: "production", severity: "critical"}
             exp_annotations:
               summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader

@@ -35,7 +35,7 @@ contexts: [{name: root, context: {cluster: here, user: root}}, {name: team, cont
 `
 
 // startAPIServer starts an API server that ends with the test, and points kubectl and Helm to it.
-func startAPIServer(t *testing.T) {
+func startAPIServer(t *testing.T, featureGates ...string) {
 	t.Helper()
 	if !*withAPIServer {
 		t.Skip("needs Kubernetes and Helm: deploy/test/rights/run")
@@ -60,7 +60,7 @@ func startAPIServer(t *testing.T) {
 	start(t, directory, "kube-apiserver", "--etcd-servers="+store, "--secure-port="+port, "--bind-address=127.0.0.1",
 		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
 		"--cert-dir=.", "--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-account-issuer=test",
-		"--service-account-key-file=key", "--service-account-signing-key-file=key")
+		"--service-account-key-file=key", "--service-account-signing-key-file=key", "--feature-gates="+strings.Join(featureGates, ","))
 	await(t, "get", "--raw=/readyz")
 
 	// No controller runs here to aggregate the role admin, so the test combines the three underlying roles itself.

@@ -86,10 +86,7 @@ func TestTheChartAsksOnlyForRightsThatItsUserCanGrant(t *testing.T) {
 				for i, s := range h.steps {
 					r.take(s, i > 0)
 				}
-				got := r.kubectl("", "get", "statefulset/driftless", "--output=jsonpath={.spec.updateStrategy.type}")
-				if got != h.want {
-					t.Errorf("got the strategy %s, want %s", got, h.want)
-				}
+				r.expectStrategy(h.want)
 			})
 		}
 	}
@@ -113,6 +110,13 @@ func newRelease(t *testing.T, helm, namespace, binding string) *release {
 func (r *release) kubectl(input string, arguments ...string) string {
 	r.t.Helper()
 	return run(r.t, input, "kubectl", append(arguments, "--namespace="+r.namespace)...)
+}
+
+func (r *release) expectStrategy(want string) {
+	r.t.Helper()
+	if got := r.kubectl("", "get", "statefulset/driftless", "--output=jsonpath={.spec.updateStrategy.type}"); got != want {
+		r.t.Errorf("got the strategy %s, want %s", got, want)
+	}
 }
 
 // take runs a step. Helm would wait forever for hook jobs, which can't complete without nodes. So take creates the

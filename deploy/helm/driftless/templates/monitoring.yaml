@@ -36,7 +36,9 @@ metadata:
     {{- with .Values.prometheusRule.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-spec: {{- .Files.Get "files/alerts.yaml" | required "the chart lacks files/alerts.yaml" | replace `job=~".+"` (printf "job=%q" $cluster) | nindent 2 }}
+{{- $alerts := .Files.Get "files/alerts.yaml" | required "the chart lacks files/alerts.yaml" | replace `job=~".+"` (printf "job=%q" $cluster) }}
+{{- /* An AlertmanagerConfig gets only the alerts whose label names its namespace, and an aggregation drops that label. */}}
+spec: {{- regexReplaceAll `(?m)^( +)severity: .*$` $alerts (printf "${0}\n${1}namespace: %q" .Release.Namespace) | nindent 2 }}
 {{- end }}
 {{- if .Values.dashboard.enabled }}
 ---

@@ -40,7 +40,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: driftless
-              app.kubernetes.io/instance: {{ $.Release.Name }}
+              app.kubernetes.io/instance: {{ $.Release.Name | quote }}
       {{- end }}
     {{- with .Values.networkPolicy.monitoring }}
     - ports: [{port: admin}]
@@ -57,7 +57,7 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: driftless
-      app.kubernetes.io/instance: {{ .Release.Name }}
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
       app.kubernetes.io/component: operator
   policyTypes: [Ingress]
 {{- end }}

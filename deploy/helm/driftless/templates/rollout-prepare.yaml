@@ -1,7 +1,16 @@
 {{- $servers := include "driftless.name" . }}
-{{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" nil (lookup "apps/v1" "StatefulSet" .Release.Namespace $servers) }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $servers }}
+{{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" nil $live }}
 {{- $strategy := include "driftless.rollout" . }}
 {{- $notHeld := and $rolling (ne (toString $rolling.partition) (include "driftless.heldPartition" .)) }}
+{{- /* Such an upgrade would fail only after it had narrowed the rollout's Role, from which later upgrades take the strategy. */}}
+{{- if and (eq $strategy "OnDelete") (not $notHeld) ($rolling).maxUnavailable }}
+{{- range $live.metadata.managedFields }}
+{{- if and (hasPrefix "helm" .manager) (eq .operation "Apply") (not (contains "f:maxUnavailable" (toJson .fieldsV1))) }}
+{{- fail (printf "nothing was changed: Kubernetes has added maxUnavailable to the StatefulSet %s, which the strategy OnDelete does not allow. Upgrade once with the same replicas and without rollout.strategy=OnDelete, so that Helm's server-side apply owns that field, and then switch" $servers) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- /* A rollback runs the hooks that were rendered for its target revision. The partition may have changed by then,
 so with RollingUpdate and hooks enabled, this hook is rendered even if the current partition does not call for it. */}}
 {{- if or (and $strategy $notHeld) (and (eq $strategy "RollingUpdate") (include "driftless.hooks" .)) }}

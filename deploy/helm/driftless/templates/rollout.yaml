@@ -45,7 +45,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless
-      app.kubernetes.io/instance: {{ .Release.Name }}
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
       driftless/task: rollout
   template:
     metadata:
