@@ -111,16 +111,14 @@ func (r *flightRecorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Eff
 }
 
 // flush passes the buffered records to the file, at most once per journalFlush. If that fails, it gives up the file.
-func (r *flightRecorder) flush() {
-	if r.output == nil {
+func (r *flightRecorder) flush(now time.Time) {
+	if r.output == nil || now.Sub(r.flushed) < journalFlush {
 		return
 	}
-	if now := time.Now(); now.Sub(r.flushed) >= journalFlush {
-		r.flushed = now
-		if err := r.journal.Flush(); err != nil {
-			r.output.close()
-			r.output, r.retryAt = nil, now.Add(journalRetry)
-		}
+	r.flushed = now
+	if err := r.journal.Flush(); err != nil {
+		r.output.close()
+		r.output, r.retryAt = nil, now.Add(journalRetry)
 	}
 }
 

@@ -177,7 +177,7 @@ func startRecording(b *storeBuilder, journalBytes int64) *steppedServer {
 func (s *steppedServer) recordInput(after time.Duration) {
 	s.sleep(after)
 	s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat})
-	s.recorder.flush()
+	s.recorder.flush(time.Now())
 	synctest.Wait()
 }
 
@@ -251,7 +251,7 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 		s.recordInput(journalRetry - 1)
 		s.expectJournals("during the pause", 1)
 		s.sleep(1)
-		s.recorder.flush()
+		s.recorder.flush(time.Now())
 		s.recordInput(0)
 		s.expectJournals("after the pause", 1, 2)
 	})
