@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -23,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/loghints"
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -87,7 +87,7 @@ type Config struct {
 type Admin struct {
 	config   Config
 	listener net.Listener
-	http     http.Server
+	http     *http.Server
 	quietest slog.Level // It is the configured log level.
 	observer *clusterObserver
 	cancel   context.CancelFunc // It stops the observer.
@@ -97,10 +97,7 @@ type Admin struct {
 	replaying sync.Mutex // It is held while the flight recorder is replayed.
 }
 
-const (
-	defaultClockErrorPPM = 500
-	headerTimeout        = 10 * time.Second
-)
+const defaultClockErrorPPM = 500
 
 func (c *Config) setDefaults() {
 	c.shieldStatusAt()
@@ -138,7 +135,7 @@ func New(config *Config) (*Admin, error) {
 			return nil, fmt.Errorf("admin: can't listen: %w", err)
 		}
 	}
-	a.http.Handler, a.http.ReadHeaderTimeout = a.keepOutWebSites(a.routes(registry)), headerTimeout
+	a.http = plainhttp.NewServer(a.keepOutWebSites(a.routes(registry)))
 	a.http.ErrorLog = slog.NewLogLogger(a.config.Logger.Handler(), slog.LevelDebug)
 	var ctx context.Context
 	ctx, a.cancel = context.WithCancel(context.Background())

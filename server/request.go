@@ -38,6 +38,8 @@ func (c *waitingCaller) claim() bool {
 // cancel withdraws the request. It returns false if the main loop has already claimed the request.
 func (c *waitingCaller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, cancelledByCaller) }
 
+func (c *waitingCaller) isCancelled() bool { return c.claimed.Load() == cancelledByCaller }
+
 // A loopCall is a function that another goroutine has the main loop call.
 type loopCall struct {
 	waitingCaller

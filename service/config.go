@@ -261,6 +261,9 @@ func (c *Config) setCommandBytes() {
 	c.Server.CommandBytes = max(requests.StoreCommandBytes, hosted.HeaderBytes+c.CommandBytes)
 }
 
+// messageBytes returns the size limit of a gRPC request.
+func (c *Config) messageBytes() int { return requests.MessageBytes + c.CommandBytes }
+
 var errRulesWithoutOperators = errors.New("service: Config.Access needs Config.Operators, with the servers' own names")
 
 var errUnverified = errors.New("service: Config.Operators needs client certificates, " +

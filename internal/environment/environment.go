@@ -25,13 +25,15 @@ import (
 // A Dialer connects to a host and a port.
 type Dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// An Environment is what one process reaches outside of itself. A part that is nil is the operating system's. The
+// An Environment is what one process reaches outside of itself. A part that is zero is the operating system's. The
 // fields are for the code that makes an environment, and the methods for the code that runs in it.
 type Environment struct {
 	FileSystem FileSystem
 	Dialer     Dialer
 	Listener   func(address string) (net.Listener, error)
 	Clock      Clock
+	// MemoryBytes is the memory from which a service derives its limits on requests and connections.
+	MemoryBytes int64
 }
 
 // Files returns the file system.

@@ -125,7 +125,20 @@ var lossless = json.JoinOptions(
 
 // Decode reads one value, without unknown or repeated fields, and without anything that would become U+FFFD.
 func Decode(text []byte, into any) error {
-	return reworded(json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), into, lossless, json.RejectUnknownMembers(true)))
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	if _, is := into.(*Transaction); is && hasTooManyParts(text) {
+		return fmt.Errorf("a transaction has at most %d conditions and as many changes", protocol.TransactionPartsMax)
+	}
+	return reworded(json.Unmarshal(text, into, lossless, json.RejectUnknownMembers(true)))
+}
+
+// hasTooManyParts reports whether a transaction exceeds the limit, without the memory that decoding all its parts would
+// take. The decoder skips the elements that don't fit into an array.
+func hasTooManyParts(text []byte) bool {
+	const limit = protocol.TransactionPartsMax
+	var first struct{ If, Then [limit + 1]jsontext.Value }
+	_ = json.Unmarshal(text, &first, lossless) // The full decoding reports the same error.
+	return first.If[limit] != nil || first.Then[limit] != nil
 }
 
 // reworded returns an error of the JSON library without the name of its package, or nil.

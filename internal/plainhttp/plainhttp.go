@@ -1,5 +1,5 @@
-// Package plainhttp responds to a plain HTTP request that has reached a TLS port. Without a response, curl and browsers
-// report only an empty reply, which does not tell their user that the port requires TLS.
+// Package plainhttp serves plain HTTP where it is not the API: on the ports for probes, metrics and pages, and when a
+// request has reached a TLS port by mistake.
 package plainhttp
 
 import (
@@ -21,7 +21,8 @@ var requestStarts = []string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "PATCH
 const lingerTime = time.Second
 
 // Reject sends status 400 in the format of the API's errors if the error is that of a TLS handshake which has received
-// a plain HTTP request. The message must be printable ASCII. The caller closes the connection afterwards.
+// a plain HTTP request. Without a response, curl and browsers report only an empty reply, which does not tell their user
+// that the port requires TLS. The message must be printable ASCII. The caller closes the connection afterwards.
 func Reject(handshakeErr error, message string) {
 	failure, _ := errors.AsType[tls.RecordHeaderError](handshakeErr)
 	connection := failure.Conn

@@ -2,13 +2,10 @@ package httpapi
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,44 +57,6 @@ func (route *route) check(r *http.Request) error {
 		}
 	}
 	return nil
-}
-
-// bodyOf reads the body of a request, such as a value, a command or a query, of up to limit bytes. It refuses a partial
-// body, which would be mistaken for the whole.
-func bodyOf(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
-	// RFC 9110, section 14.5, asks a server that does not support partial PUT to refuse this header with status 400.
-	if r.Header.Get("Content-Range") != "" {
-		return nil, apierror.New(protocol.BadRequest, "Content-Range is not supported: send the whole value")
-	}
-	return readBody(w, r, limit)
-}
-
-// readBody reads a body of up to limit bytes. For a longer body, it fails with VALUE_TOO_LONG. It also fails if a
-// handler in front of the gateway has consumed the body, which would otherwise be taken for an empty value.
-func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
-	// The read needs its own deadline, because the end of a context does not interrupt it.
-	controller := http.NewResponseController(w)
-	_ = controller.SetReadDeadline(time.Now().Add(gatewayTimeout))
-	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), int64(limit)))
-	// Once the body is complete, net/http reads on to notice a client that leaves. If that read timed out, it would
-	// cancel all later requests on the connection. After an error the deadline stays, because net/http then waits for
-	// the rest of the body.
-	if err == nil {
-		_ = controller.SetReadDeadline(time.Time{})
-	}
-	switch {
-	case err == nil && (r.ContentLength > 0 && r.ContentLength != int64(len(body)) || len(body) == 0 && len(r.PostForm) > 0):
-		return nil, apierror.New(protocol.Internal,
-			"nothing was done: a handler in front of Service.Handler has read the body, as FormValue does, and must put it back")
-	case err == nil:
-		return body, nil
-	case len(body) >= limit:
-		return nil, apierror.New(protocol.ValueTooLong,
-			fmt.Sprintf("the body is longer than %d bytes: split it over several keys or commands", limit))
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, apierror.New(protocol.TimedOut, fmt.Sprintf("nothing was done: the body has not arrived within %v", gatewayTimeout))
-	}
-	return nil, apierror.New(protocol.BadRequest, err.Error())
 }
 
 // sessionOf returns the session that a write names by ?session=ID&sequence=NUMBER, or nil if it names none.

@@ -1,35 +1,47 @@
 package port
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
+	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // reservedFiles is how many file descriptors are reserved for the log, snapshots and connections to other servers. The
 // reserve is never more than half of the process's limit.
 const reservedFiles = 256
 
-var errTooManyConnections = errors.New("there are as many connections as the limit of open files allows: " +
-	"raise it (ulimit -n, LimitNOFILE)")
+// connectionBytes is how much of the process's memory allows one connection. An uploading gRPC client takes about half
+// of that, and the store and the requests need the rest.
+const connectionBytes = 128 << 10
+
+var errTooManyConnections = errors.New("there are as many connections as the memory or the limit of open files allows " +
+	"(ulimit -n, LimitNOFILE)")
 
 // A connectionLimit bounds the number of client connections. If clients used up the process's file descriptors, the log
-// could not create its next segment, and the server would stop.
+// could not create its next segment, and the server would stop. So it would if they used up its memory.
 type connectionLimit struct {
-	// openMax is 0 if there is no limit.
 	openMax int64
 	open    atomic.Int64
 	// Calling closeAll ends the context closing, which closes every connection.
 	closing  context.Context
 	closeAll context.CancelFunc
+	// uploads holds an element while a connection takes its turn. See [countedConnection.Read].
+	uploads chan struct{}
 }
 
-// newConnectionLimit returns the limit for a process that may have the given number of open files. If that number is 0,
-// connections are not limited.
-func newConnectionLimit(files uint64) *connectionLimit {
-	l := &connectionLimit{openMax: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
+// newConnectionLimit returns the limit for a process that may have the given number of open files, and bytes of memory.
+// Either is 0 if it has no limit.
+func newConnectionLimit(files uint64, memory int64) *connectionLimit {
+	const unlimited = 1 << 30
+	files = min(cmp.Or(files, unlimited), unlimited)
+	l := &connectionLimit{openMax: min(int64(files-min(files/2, reservedFiles)), cmp.Or(memory/connectionBytes, unlimited))}
+	l.uploads = make(chan struct{}, 1)
 	l.closing, l.closeAll = context.WithCancel(context.Background())
 	return l
 }
@@ -37,12 +49,43 @@ func newConnectionLimit(files uint64) *connectionLimit {
 // admit returns a wrapper that counts a connection until it is closed. If there are too many connections, admit closes
 // the new connection and returns [errTooManyConnections].
 func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
-	if l.open.Add(1) > l.openMax && l.openMax > 0 {
+	open := l.open.Add(1)
+	if open > l.openMax {
 		l.open.Add(-1)
 		return nil, errors.Join(errTooManyConnections, connection.Close())
 	}
 	forget := context.AfterFunc(l.closing, func() { _ = connection.Close() })
-	return &countedConnection{Conn: connection, limit: l, forget: forget}, nil
+	return &countedConnection{Conn: connection, limit: l, forget: forget, isSpare: l.isCrowded(open)}, nil
+}
+
+// isCrowded reports whether a number of open connections reaches into the last eighth of the limit. Applications can't
+// keep such a connection, so that the status, health checks, operators and the other members still get in.
+func (l *connectionLimit) isCrowded(open int64) bool { return open > l.openMax-l.openMax/8 }
+
+// CloseWhenCrowded wraps the handler of [Mux.HTTP], so that a response closes its connection while the port is crowded.
+// Idle HTTP connections, such as those that a health check has forgotten, then never keep other clients out.
+func (m *Mux) CloseWhenCrowded(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if m.limit.isCrowded(m.limit.open.Load()) {
+			w.Header().Set("Connection", "close")
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// DismissIfCrowded reports whether the gRPC call of an application must be refused, because its connection was opened in a
+// crowded port, and the port is still crowded. The connection is then closed, once the refusal has had time to leave.
+func DismissIfCrowded(ctx context.Context) bool {
+	paced := connectionOf(ctx)
+	if paced == nil {
+		return false
+	}
+	c := layerOf[*countedConnection](paced.Conn)
+	if c == nil || !c.isSpare || !c.limit.isCrowded(c.limit.open.Load()) || IsFromMember(ctx) {
+		return false
+	}
+	time.AfterFunc(CloseTimeout/10, func() { _ = c.Close() })
+	return true
 }
 
 // A countedConnection counts towards a [connectionLimit] until it is first closed.
@@ -51,6 +94,29 @@ type countedConnection struct {
 	limit   *connectionLimit
 	closing sync.Once
 	forget  func() bool // It takes the connection out of the reach of closeAll.
+	// isSpare says that the port was crowded when the connection was opened.
+	isSpare bool
+	// readInTurn is how many bytes were read since the last turn. Only the goroutine that reads may use it.
+	readInTurn int
+}
+
+// turnBytes is how much a connection may read before it lets other goroutines run.
+const turnBytes = 16 << 10
+
+// Read implements [net.Conn]. Go runs goroutines in the order in which they became ready. Thousands of uploads would
+// therefore delay Raft's heartbeats, and gRPC would buffer their messages long before the handlers got to refuse them.
+// So uploads take turns: only one at a time is ready, and it goes on only after the other ready goroutines have run. No
+// turn is held during a read, so a slow client holds up no other client.
+func (c *countedConnection) Read(into []byte) (int, error) {
+	if c.readInTurn >= turnBytes {
+		c.readInTurn = 0
+		c.limit.uploads <- struct{}{}
+		runtime.Gosched()
+		<-c.limit.uploads
+	}
+	count, err := c.Conn.Read(into)
+	c.readInTurn += count
+	return count, err
 }
 
 // NetConn returns the wrapped connection.

@@ -23,7 +23,7 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 	m := New(&Config{
 		Listener: listener, Problems: problems.New(slog.New(slog.DiscardHandler)),
 	})
-	m.limit = newConnectionLimit(4) // two for clients
+	m.limit = newConnectionLimit(4, 0) // two for clients
 	server := &http.Server{Handler: http.NotFoundHandler()}
 	served := make(chan error, 2)
 	go func() { served <- server.Serve(m.http) }()
@@ -65,8 +65,8 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 }
 
 func TestHalfOfTheOpenFilesButAtMost256AreReserved(t *testing.T) {
-	for files, want := range map[uint64]int64{0: 0, 4: 2, 512: 256, 1024: 768, math.MaxUint64: 1<<30 - 256} {
-		if most := newConnectionLimit(files).openMax; most != want {
+	for files, want := range map[uint64]int64{0: 1<<30 - 256, 4: 2, 512: 256, 1024: 768, math.MaxUint64: 1<<30 - 256} {
+		if most := newConnectionLimit(files, 0).openMax; most != want {
 			t.Errorf("%d files allow %d connections, want %d", files, most, want)
 		}
 	}
@@ -82,8 +82,8 @@ func TestAConnectionCountsTowardsTheLimitUntilItIsFirstClosed(t *testing.T) {
 		}
 		return admitted
 	}
-	admit(newConnectionLimit(0), nil)
-	two := newConnectionLimit(4)
+	admit(newConnectionLimit(0, 0), nil)
+	two := newConnectionLimit(4, 0)
 	first := admit(two, nil)
 	admit(two, nil)
 	admit(two, errTooManyConnections)

@@ -54,6 +54,8 @@ type Config struct {
 	Listener net.Listener
 	// TLS secures the connections. If it is nil, they use plaintext.
 	TLS *tls.Config
+	// MemoryBytes is the memory of the process, which limits the connections. 0 means no limit.
+	MemoryBytes int64
 	// Problems is told when a connection can't be accepted, and supplies the logger.
 	Problems *problems.List
 	// Causes is told why a client was refused.
@@ -65,12 +67,13 @@ type Config struct {
 // New returns a Mux, which accepts no connections until [Mux.Run] is called.
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
+	startBuffersSmall(listener)
 	if settings != nil {
 		settings = newHandshakeTurns().limit(withProtocols(settings))
 	}
 	return &Mux{
 		listener: listener, tls: settings, problems: c.Problems, causes: c.Causes,
-		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax()),
+		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax(), c.MemoryBytes),
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }

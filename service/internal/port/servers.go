@@ -21,17 +21,24 @@ const (
 	// connection.
 	pingInterval = 20 * time.Second
 	pingTimeout  = time.Minute
+	// idleTimeout is how long a gRPC connection may have no call. A Go client closes such a connection by itself after
+	// half of this time.
+	idleTimeout = time.Hour
+	// readBytes is the size of the buffer that each gRPC connection has for as long as it is open.
+	readBytes = 4 << 10
+	// headerBytesMax limits the headers of a request, in both protocols.
+	headerBytesMax = 64 << 10
 )
 
 // GRPCOptions returns the options for the gRPC server that serves [Mux.GRPC]. [GRPCCaller], [WatchCaller], [KeepAlive]
 // and pacing depend on these options. The responses to members are paced by the paths that the PathFinder returns.
 func GRPCOptions(paths PathFinder) []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.MaxConcurrentStreams(StreamsMax), grpc.ConnectionTimeout(detectTimeout),
-		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
+		grpc.MaxConcurrentStreams(StreamsMax), grpc.ConnectionTimeout(detectTimeout), grpc.MaxHeaderListSize(headerBytesMax),
+		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes), grpc.ReadBufferSize(readBytes),
 		grpc.Creds(pacedCredentials{TransportCredentials: muxCredentials{insecure.NewCredentials()}, find: paths}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout, MaxConnectionIdle: idleTimeout}),
 	}
 }
 
@@ -39,7 +46,7 @@ func GRPCOptions(paths PathFinder) []grpc.ServerOption {
 // [HasAccepted] and [WatchCaller] need. The server's own errors are logged at the debug level.
 func NewHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	return &http.Server{
-		Handler: refuseGRPC(handler), ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		Handler: refuseGRPC(handler), ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: headerBytesMax,
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug), ConnContext: withCaller,
 	}
 }

@@ -158,15 +158,18 @@ func withSocket(ctx context.Context, connection net.Conn) context.Context {
 }
 
 // socketOf returns the TCP connection that lies below a connection of the [Mux], or nil.
-func socketOf(connection net.Conn) probedSocket {
+func socketOf(connection net.Conn) probedSocket { return layerOf[probedSocket](connection) }
+
+// layerOf returns the topmost layer of a connection that has a given type, or the zero value.
+func layerOf[Layer any](connection net.Conn) (none Layer) {
 	for {
 		switch c := connection.(type) {
-		case probedSocket:
+		case Layer:
 			return c
 		case interface{ NetConn() net.Conn }:
 			connection = c.NetConn()
 		default:
-			return nil
+			return none
 		}
 	}
 }

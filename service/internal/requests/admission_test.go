@@ -18,7 +18,7 @@ func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 	badKey, openSession := demandOf(operations.Put{PutRequest: &api.PutRequest{Key: "\xff"}}, codec), demand{command: []byte{0}}
 	inSession := func(id, sequence uint64) demand { return demandOf(putInSession(id, sequence), codec) }
 	restoring := conditions{held: apierror.New(protocol.Restoring, "")}
-	follower, room := apierror.New(protocol.NotLeader, ""), int64(pendingBytesMax-len(put.command))
+	follower, room := apierror.New(protocol.NotLeader, ""), int64(1<<20-4*len(put.command))
 	for name, row := range map[string]struct {
 		of   demand
 		in   conditions
@@ -52,7 +52,7 @@ func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 		"the last pending byte":  {of: put, in: conditions{pending: room}},
 		"one more":               {of: put, in: conditions{pending: room + 1}, want: protocol.Busy},
 	} {
-		row.in.machine = cmp.Or(row.in.machine, hosting.Store)
+		row.in.machine, row.in.budgetBytes = cmp.Or(row.in.machine, hosting.Store), 1<<20
 		if got, _ := errorinfo.Reason(refusalOf(&row.of, &row.in)); got != row.want {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}

@@ -24,10 +24,10 @@ import (
 func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
 	fixtures.WithCluster(t, 1, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		k := fixtures.RequestsOf(c.Services[1])
-		k.PendingBytes().Store(requests.PendingBytesMax)
+		k.PendingBytes().Store(k.BudgetBytes())
 		defer k.PendingBytes().Store(0)
 		_, err := k.Put(c.Ctx, &api.PutRequest{Key: "key"})
-		if why, _ := errorinfo.Reason(err); why != protocol.Busy || k.PendingBytes().Load() != requests.PendingBytesMax {
+		if why, _ := errorinfo.Reason(err); why != protocol.Busy || k.PendingBytes().Load() != k.BudgetBytes() {
 			c.Errorf("%v, and %d bytes wait", err, k.PendingBytes().Load())
 		}
 	})

@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"time"
 
 	"google.golang.org/grpc"
@@ -135,14 +137,22 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 	defer m.leaveQueue(w)
 	ctx, stop := port.WatchCaller(stream.Context())
 	defer stop()
+	refused := make(chan error, 1)
 	// This goroutine ends with the stream, which makes Recv fail.
 	go func() {
-		for _, err := stream.Recv(); err == nil; _, err = stream.Recv() {
+		_, err := stream.Recv()
+		for ; err == nil; _, err = stream.Recv() {
 			m.inQueues(w.askAgain)
+		}
+		if !errors.Is(err, io.EOF) {
+			refused <- err
 		}
 	}()
 	for within := time.Duration(0); ; within = turnTime {
 		turn, err := m.awaitTurn(ctx, w, within)
+		if err == nil && len(refused) > 0 {
+			err = <-refused
+		}
 		if err != nil {
 			return err
 		}

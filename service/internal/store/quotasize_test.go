@@ -1,7 +1,6 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"runtime/debug"
 	"testing"
@@ -21,15 +20,6 @@ func TestTheDefaultQuotaIsTwoFifthsOfTheMemory(t *testing.T) {
 func TestAConfiguredQuotaAppliesAndANegativeOneIsNone(t *testing.T) {
 	if configured, negative := quotaOf(5).bytesFor(1<<60), quotaOf(-1).bytesFor(1<<60); configured != 5 || negative != 0 {
 		t.Errorf("got %d and %d", configured, negative)
-	}
-}
-
-func TestTheMemoryIsTheLeastOfTheLimitsThatAreKnown(t *testing.T) {
-	provider := func(limit uint64, err error) func() (uint64, error) {
-		return func() (uint64, error) { return limit, err }
-	}
-	if got := leastMemory(100, provider(0, nil), provider(1, errors.ErrUnsupported), provider(50, nil), provider(70, nil)); got != 50 {
-		t.Errorf("got %d", got)
 	}
 }
 

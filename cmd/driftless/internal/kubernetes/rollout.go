@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 )
 
 // Kubernetes' own rolling update of a StatefulSet with the policy Parallel deletes a pod whatever the state of the pods
@@ -77,11 +78,11 @@ func (r *RolloutCommand) follow(ctx context.Context, k *kubernetesAPI, s cli.Str
 		return err
 	}
 	var complete atomic.Bool
-	probes := &http.Server{ReadHeaderTimeout: rolloutStepTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	probes := plainhttp.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !complete.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-	})}
+	}))
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = probes.Serve(listener) }) // it ends with Close
 	defer serving.Wait()

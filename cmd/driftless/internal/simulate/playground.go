@@ -11,10 +11,10 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/browser"
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/viewer"
 )
 
@@ -62,7 +62,7 @@ func (c *PlaygroundCommand) Run(s cli.Streams) error {
 			}
 		}()
 	}
-	server := &http.Server{Handler: p, ReadHeaderTimeout: 10 * time.Second}
+	server := plainhttp.NewServer(p)
 	ended := context.AfterFunc(interrupted, func() { _ = server.Close() }) // no request needs to be finished
 	defer ended()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

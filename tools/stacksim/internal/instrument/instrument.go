@@ -29,7 +29,7 @@ var Packages = []string{
 	"service/internal/apierror", "service/internal/bulk", "service/internal/failures", "service/internal/forwarding",
 	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
 	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
-	"service/internal/requests", "service/internal/store", "service/internal/tracing",
+	"service/internal/budget", "service/internal/requests", "service/internal/store", "service/internal/tracing",
 	"internal/expiry", "internal/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
 }
 

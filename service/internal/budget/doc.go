@@ -1,0 +1,19 @@
+// Package budget keeps clients from using more of a server's memory than the server has.
+//
+// A request is charged to the server's [Budget] as soon as its length is known, and before its body is read. It stays
+// charged until it has its response. A request that does not fit is read without being kept, and gets BUSY:
+//
+//	length --> charge --> read the body --> count its parts --> decode --> serve --> release
+//	             |                                |
+//	             +--> skip the body: BUSY         +--> too many: BAD_REQUEST
+//
+// The invariants are:
+//
+//   - The charges never add up to more than the budget.
+//   - Requests of one size never use up the budget, so a smaller request, such as the renewal of a lock, still passes.
+//     See [Fits].
+//   - No request waits for the budget inside gRPC, which would buffer its body meanwhile.
+//
+// budget.go has the rule and the sizes. receive.go reads the messages of gRPC, and grpc.go ties their charges to calls.
+// Package httpapi does both for HTTP.
+package budget
