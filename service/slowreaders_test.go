@@ -139,7 +139,9 @@ func TestASlowWatcherOfSmallValuesCostsAtMostHalfAMegabyte(t *testing.T) {
 			}
 			overGRPC := api.NewKeyValueClient(c.Dial(1, grpc.WithStaticStreamWindowSize(64<<10)))
 			for name, start := range map[string]func(){
-				"gRPC": func() { expect.Success(c, expect.ErrOf(overGRPC.Watch(c.Ctx, &api.WatchRequest{After: new(uint64(0))}))) },
+				"gRPC": func() {
+					expect.Success(c, expect.ErrOf(overGRPC.Watch(c.Ctx, &api.WatchRequest{After: new(uint64(0))})))
+				},
 				"HTTP": func() {
 					r := httptest.NewRequestWithContext(c.Ctx, http.MethodGet, "/v1/watch?after=0", nil)
 					go c.Services[1].Handler().ServeHTTP(stalledResponse{httptest.NewRecorder(), r}, r)

@@ -68,3 +68,16 @@ func FuzzATransactionGetsNoReplacementCharacterThatItLacked(f *testing.F) {
 		}
 	})
 }
+
+func TestATransactionWithTooManyPartsIsRefusedWithoutDecodingThem(t *testing.T) {
+	for _, name := range []string{"if", "Then"} {
+		for count, want := range map[int]bool{128: false, 129: true, 300_000: true} {
+			text := []byte(`{"` + name + `":[` + strings.Repeat(`{"key":"k"},`, count-1) + `null]}`)
+			var decoded Transaction
+			err := Decode(text, &decoded)
+			if parts := len(decoded.If) + len(decoded.Then); (err != nil) != want || (parts == 0) != want {
+				t.Errorf("%d times %s: got %d parts and %v, want a refusal: %v", count, name, parts, err, want)
+			}
+		}
+	}
+}

@@ -62,11 +62,11 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 // keep such a connection, so that the status, health checks, operators and the other members still get in.
 func (l *connectionLimit) isCrowded(open int64) bool { return open > l.openMax-l.openMax/8 }
 
-// CloseWhenCrowded wraps the handler of [Mux.HTTP], so that a response closes its connection while the port is crowded.
-// Idle HTTP connections, such as those that a health check has forgotten, then never keep other clients out.
+// CloseWhenCrowded wraps the handler of [Mux.HTTP], so that a response closes its connection once three quarters of the
+// limit are used. Idle HTTP connections, such as those that a health check has forgotten, then never crowd the port.
 func (m *Mux) CloseWhenCrowded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if m.limit.isCrowded(m.limit.open.Load()) {
+		if m.limit.open.Load() > m.limit.openMax/4*3 {
 			w.Header().Set("Connection", "close")
 		}
 		next.ServeHTTP(w, r)

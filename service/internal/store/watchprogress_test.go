@@ -39,7 +39,7 @@ func TestTheProgressOf4096PrefixesIsRemembered(t *testing.T) {
 	for i := range watchedPrefixesMax + 2 {
 		progress.record(watchedKeys{text: fmt.Sprint(i)}, unchangedRange{0, 2})
 	}
-	progress.record(watchedKeys{text: fmt.Sprint(watchedPrefixesMax+1)}, unchangedRange{3, 4}) // it is known, and displaces none
+	progress.record(watchedKeys{text: fmt.Sprint(watchedPrefixesMax + 1)}, unchangedRange{3, 4}) // it is known, and displaces none
 	if len(progress.unchanged) != watchedPrefixesMax {
 		t.Errorf("%d are remembered", len(progress.unchanged))
 	}

@@ -1,0 +1,39 @@
+package port
+
+import (
+	"net"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestAReceiveBufferBeginsSmallAndMayGrow(t *testing.T) {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	startBuffersSmall(listener)
+	client, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	accepted, err := listener.AcceptTCP()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer accepted.Close()
+	raw, _ := accepted.SyscallConn()
+	var size, locks int
+	_ = raw.Control(func(descriptor uintptr) {
+		size, _ = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF)
+		locks, err = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK)
+	})
+	if err != nil {
+		t.Skip("this kernel can't unlock a buffer's size:", err)
+	}
+	if size != 32<<10 || locks != 0 {
+		t.Errorf("got %d bytes and the locks %d, want 32 KiB and none", size, locks)
+	}
+}
