@@ -133,7 +133,8 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0,
-		"The watcher fell behind the retained history. List the keys again, and watch after the revision of the list.",
+		"The watcher fell behind the retained history, or a list was read too slowly. " +
+			"List the keys again, and watch after the revision of the list.",
 	},
 	{
 		protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
