@@ -234,7 +234,7 @@ func TestALockIsKeptBesideClientsThatUploadSlowlyToAllServers(t *testing.T) {
 				uploads.Go(func() { putOverGRPC(connection)(ctx, megabyte) })
 			}
 		}
-		time.Sleep(slow.Pick(2*time.Minute, time.Hour))
+		time.Sleep(slow.Pick(4*time.Minute, time.Hour))
 		c.Ctx = ctx // The cluster's own context has ended by now.
 		for name, way := range waysToPut {
 			if got := way(c, c.Leader())(ctx, []byte("small")); got != "OK" {

@@ -123,7 +123,7 @@ func (g *GRPC) Stream(service any, stream grpc.ServerStream, call *grpc.StreamSe
 }
 
 // A chargedStream charges a request of a pipeline until its response is sent, whether this server serves the pipeline or
-// forwards it. Any other message is charged until the handler asks for the next message.
+// forwards it. Any other message is charged until the handler responds, or asks for the next message.
 type chargedStream struct {
 	grpc.ServerStream
 	owner *GRPC
@@ -134,8 +134,9 @@ type chargedStream struct {
 	// mutex guards the fields below, because a handler's goroutines may still use the stream after it has ended.
 	mutex    sync.Mutex
 	hasEnded bool
-	// held is the sum of the stream's charges. It consists of the two fields below.
+	// held is the sum of the stream's charges. It consists of last and unanswered.
 	held int64
+	// last is the charge of the last message, apart from its requests in a pipeline.
 	last int64
 	// unanswered has the charges of a pipeline's requests, by their numbers.
 	unanswered map[uint64]sharedCharge
@@ -193,7 +194,8 @@ func (s *chargedStream) SendMsg(message any) error {
 	responses, _ := message.(*api.PipelineResponse)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	var done int64
+	done := s.last
+	s.last = 0
 	for _, response := range responses.GetAnswers() {
 		number := response.GetNumber()
 		if shared := s.unanswered[number]; shared.requests > 1 {

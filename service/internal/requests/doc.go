@@ -16,7 +16,7 @@
 //   - Configurable limits are checked before a command is proposed or after it is applied, but never while it is
 //     applied. Members with different settings therefore reach the same state.
 //   - The work in progress is bounded: the bytes of pending commands, the unary requests at the server, and the
-//     requests of each pipeline.
+//     requests of each pipeline. Package budget has bounded the memory of a client's request before it gets here.
 //
 // write.go shows the path of a write. Pipelines are explained in pipeline.go, queries in query.go, and the IDs of
 // sessions in sessionnumbers.go. In the names of this package and of package api, a "question" is a request or a query,
