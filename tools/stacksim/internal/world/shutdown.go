@@ -26,6 +26,7 @@ func (m *Machine) hasWaiters() bool {
 // CheckIdle checks that no server still counts requests or other resources as in use after all clients have stopped.
 func (w *World) CheckIdle() {
 	closedAt := time.Now().Add(silentConnectionTime)
+	time.Sleep(5 * time.Second) // After a change of leader, a waiter on a silent connection may be between two queues.
 	for _, m := range w.Members() {
 		for m.hasWaiters() && time.Now().Before(closedAt) {
 			time.Sleep(time.Second)
