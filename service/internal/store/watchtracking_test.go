@@ -66,7 +66,7 @@ func TestAPrefixIsNoLongerTrackedAfterItsWatch(t *testing.T) {
 func TestAWatchOfOneKeyOutlivesABurstOfLongerKeys(t *testing.T) {
 	fixtures.WithCluster(t, 1, fixtures.WithFourEvents, func(c *fixtures.Cluster) {
 		s, request := recordWatch(c, 1, &api.WatchRequest{Prefix: "a", Exact: true}, false), &api.TransactRequest{}
-		for _, key := range strings.Fields("a1 a2 a3 a4 a5 a6 a") {
+		for key := range strings.FieldsSeq("a1 a2 a3 a4 a5 a6 a") {
 			request.Changes = append(request.Changes, &api.Change{Key: key})
 		}
 		expect.Success(c, expect.ErrOf(fixtures.RequestsOf(c.Services[1]).Transact(c.Ctx, request)))
