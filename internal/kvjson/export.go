@@ -47,6 +47,8 @@ func (r *exportReader) readAll(from io.Reader) error {
 	var err error
 	isBlank := false
 	switch {
+	case otherStart.Match(start):
+		return errors.New("the input is not JSON with keys: give etcdctl the flag '-w json', or use 'kv export' of Driftless or Consul")
 	case etcdStart.Match(start):
 		err = r.readEtcd()
 	case listStart.Match(start):
@@ -66,8 +68,6 @@ func (r *exportReader) readAll(from io.Reader) error {
 		return errors.New("the input is empty: check that the command that wrote it has succeeded")
 	case err == nil || r.stopped:
 		return err
-	case otherStart.Match(start):
-		return errors.New("the input is not JSON with keys: give etcdctl the flag '-w json', or use 'kv export' of Driftless or Consul")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("the text ends too early")
 	}

@@ -45,6 +45,7 @@ var exports = []struct{ name, text, want string }{
 	{"hexadecimal keys", `{"kvs":[{"key":"\\x61"}]}`, invalid + `"/key" is not base64`},
 	{"a number as a key", `{"key":1}`, invalid + `"/key" has a value of the wrong type`},
 	{"a number as an entry", `{"kvs":[3]}`, invalid + "an object is expected"},
+	{"a late error", `{"key":"a","value":"` + strings.Repeat("1", 1<<16), "line 1: the text ends too early"},
 	{"a bracket", `{"key":"a","value":"1"}` + "\n]", "a=1/-1 line 2: "},
 }
 
