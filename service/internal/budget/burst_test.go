@@ -230,6 +230,7 @@ func TestALockIsKeptBesideClientsThatUploadSlowlyToAllServers(t *testing.T) {
 		for id := range c.Services {
 			connection := c.Dial(id, grpc.WithContextDialer(c.Network.Dialer(slowHost)))
 			c.Network.Impair(slowHost, memhosts.Host(id), memnet.Impairment{ByteTime: 400 * time.Microsecond})
+			defer c.Network.Reset(slowHost, memhosts.Host(id))
 			for range largeRequestsMax + 1 {
 				uploads.Go(func() { putOverGRPC(connection)(ctx, megabyte) })
 			}
