@@ -134,9 +134,9 @@ func freshnessOf(r *http.Request) (api.Freshness, uint32, error) {
 	switch bound := query.Get("stale"); {
 	case isOn(query["lease"]):
 		return api.Freshness_LEASE, 0, nil
-	case !query.Has("stale"):
+	case !query.Has("stale"), strings.EqualFold(bound, "false"):
 		return api.Freshness_LINEARIZABLE, 0, nil
-	case bound == "":
+	case bound == "", strings.EqualFold(bound, "true"): // Libraries write a boolean argument in this way.
 		return api.Freshness_STALE, 0, nil
 	default:
 		staleness, err := units.ParseDuration(bound)

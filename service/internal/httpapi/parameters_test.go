@@ -134,6 +134,7 @@ func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
 func TestTheParametersOfAReadChooseHowFreshItMustBe(t *testing.T) {
 	for query, want := range map[string]string{
 		"": "LINEARIZABLE 0", "lease": "LEASE 0", "lease=false": "LINEARIZABLE 0", "stale": "STALE 0", "stale=5s": "STALE 5000",
+		"stale=false": "LINEARIZABLE 0", "stale=True": "STALE 0",
 	} {
 		freshness, staleMs, err := httpapi.FreshnessOf(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?"+query, nil))
 		if got := fmt.Sprint(freshness, " ", staleMs); got != want || err != nil {
