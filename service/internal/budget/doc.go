@@ -14,6 +14,6 @@
 //     See [Fits].
 //   - No request waits for the budget inside gRPC, which would buffer its body meanwhile.
 //
-// budget.go has the rule and the sizes. receive.go reads the messages of gRPC, and grpc.go ties their charges to calls.
-// Package httpapi does both for HTTP.
+// budget.go has the rule and the sizes. receive.go reads the messages of gRPC, skim.go looks at them without decoding
+// them, and grpc.go ties their charges to calls. Package httpapi charges the bodies of HTTP requests.
 package budget

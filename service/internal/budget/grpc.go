@@ -158,7 +158,7 @@ func (s *chargedStream) RecvMsg(message any) error {
 			return nil
 		}
 		s.owner.Budget.Release(charged)
-		refused, is := errors.AsType[*refusedBatch](err)
+		refused, is := errors.AsType[*refusedBatchError](err)
 		if !is {
 			return err
 		}
@@ -217,7 +217,7 @@ func (s *chargedStream) send(message any) error {
 }
 
 // sendRefusals gives each request of a skipped message its error.
-func (s *chargedStream) sendRefusals(refused *refusedBatch) error {
+func (s *chargedStream) sendRefusals(refused *refusedBatchError) error {
 	// A refusal is a hundred times as long as its request can be, so they are sent a few at a time.
 	const perMessage = 64
 	refusal := apierror.Answer(refused.error).GetResponse()

@@ -60,8 +60,8 @@ const partsMax = 32 << 10
 var errTooManyParts = apierror.New(protocol.BadRequest, fmt.Sprintf("nothing was done: the request has more than %d parts, "+
 	"but a transaction may have %d conditions and as many changes", partsMax, protocol.TransactionPartsMax))
 
-// A refusedBatch is the error for a message of a pipeline that was skipped. The stream can go on.
-type refusedBatch struct {
+// A refusedBatchError says that a message of a pipeline was skipped. The stream can go on.
+type refusedBatchError struct {
 	error
 	// numbers are those of the requests in the message.
 	numbers []uint64
@@ -158,5 +158,5 @@ func (g *GRPC) refuse(into proto.Message, from io.Reader, why error) error {
 	if err != nil {
 		return err
 	}
-	return &refusedBatch{why, numbers}
+	return &refusedBatchError{why, numbers}
 }
