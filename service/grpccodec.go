@@ -1,14 +1,13 @@
 package service
 
 import (
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/service/internal/budget"
 )
 
 // Responses that share the store's values
@@ -23,46 +22,41 @@ import (
 // This is safe because the store never modifies a value. Only the values of an [api.Item] are shared. Other bytes, such
 // as the pieces of a backup, may lie in a buffer that their sender reuses.
 
-// Copying a few bytes is faster than making pieces, so short values and short responses are not shared.
-const (
-	// sharedValueBytesMin is the length from which a value is shared.
-	sharedValueBytesMin = 512
-	// sharedTotalBytesMin is how many bytes such values must have together in a response.
-	sharedTotalBytesMin = 16 << 10
-)
+// sharedTotalBytesMin is how many bytes the long values must have together in a response, because copying a few bytes is
+// faster than making pieces.
+const sharedTotalBytesMin = 16 << 10
 
-// pooledBytesMax is the longest response that the standard codec encodes. It takes its buffers from a pool whose next
-// size is 1 MiB, and a slow client would hold one such buffer for each of its pending responses.
-const pooledBytesMax = 32 << 10
+// A sharingCodec produces the same bytes as the standard codec, but does not copy long values. Nor does it use gRPC's
+// pool, which gives every response above 32 KiB a buffer of 1 MiB.
+type sharingCodec struct{}
 
-// A sharingCodec produces the same bytes as the standard codec, but does not copy long values, and wastes no buffer space.
-type sharingCodec struct{ encoding.CodecV2 }
+// Name implements gRPC's encoding.CodecV2.
+func (sharingCodec) Name() string { return grpcproto.Name }
 
-// withSharingCodec returns the option that makes a gRPC server use a [sharingCodec].
-func withSharingCodec() grpc.ServerOption {
-	standard := encoding.GetCodecV2(grpcproto.Name)
-	if standard == nil { // The application has replaced the standard codec by one with the older interface.
-		return grpc.EmptyServerOption{}
-	}
-	return grpc.ForceServerCodecV2(sharingCodec{standard})
+// Unmarshal implements gRPC's encoding.CodecV2.
+func (sharingCodec) Unmarshal(data mem.BufferSlice, into any) error {
+	message, _ := into.(proto.Message)
+	return proto.Unmarshal(data.Materialize(), message)
 }
 
-// Marshal implements [encoding.CodecV2].
+// Marshal implements gRPC's encoding.CodecV2.
 func (c sharingCodec) Marshal(message any) (mem.BufferSlice, error) {
+	if charged, is := message.(*budget.Result); is {
+		pieces, err := c.Marshal(charged.Message)
+		if err != nil {
+			charged.Marker().Free()
+			return nil, err
+		}
+		return append(pieces, charged.Marker()), nil
+	}
 	response, _ := message.(proto.Message)
 	shared := sharedBytes(response)
-	size := proto.Size(response)
-	var e pieceEncoder
-	switch {
-	case shared >= sharedTotalBytesMin:
-		e.open = make([]byte, 0, size-shared)
-		e.fields(response)
-	case size > pooledBytesMax:
-		e.open = make([]byte, 0, size)
-		e.standard(response)
-	default:
-		return c.CodecV2.Marshal(message)
+	if shared < sharedTotalBytesMin {
+		encoded, err := proto.Marshal(response)
+		return mem.BufferSlice{mem.SliceBuffer(encoded)}, err
 	}
+	e := pieceEncoder{open: make([]byte, 0, proto.Size(response)-shared)}
+	e.fields(response)
 	return append(e.pieces, mem.SliceBuffer(e.open)), e.err
 }
 
@@ -70,7 +64,7 @@ func (c sharingCodec) Marshal(message any) (mem.BufferSlice, error) {
 func sharedBytes(message proto.Message) (total int) {
 	switch m := message.(type) {
 	case *api.Item:
-		if len(m.GetValue()) >= sharedValueBytesMin {
+		if len(m.GetValue()) >= budget.SharedValueBytesMin {
 			total = len(m.GetValue())
 		}
 	case *api.GetResponse:
@@ -169,7 +163,7 @@ func (e *pieceEncoder) value(field protowire.Number, value []byte) {
 		return
 	}
 	e.length(field, len(value))
-	if len(value) < sharedValueBytesMin {
+	if len(value) < budget.SharedValueBytesMin {
 		e.open = append(e.open, value...)
 		return
 	}

@@ -64,7 +64,7 @@ func FuzzResponsesAreEncodedAsTheStandardEncoderDoes(f *testing.F) {
 	for seed := range uint64(20) {
 		f.Add(seed)
 	}
-	codec := sharingCodec{encoding.GetCodecV2(grpcproto.Name)}
+	codec := sharingCodec{}
 	f.Fuzz(func(t *testing.T, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range 20 {
@@ -83,7 +83,7 @@ func FuzzResponsesAreEncodedAsTheStandardEncoderDoes(f *testing.F) {
 }
 
 func TestALongResponseGetsABufferOfItsOwnSize(t *testing.T) {
-	codec := sharingCodec{encoding.GetCodecV2(grpcproto.Name)}
+	codec := sharingCodec{}
 	encoded, err := codec.Marshal(&api.PutRequest{Value: make([]byte, 33<<10)})
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +101,7 @@ func BenchmarkEncodingAResponse(b *testing.B) {
 			got := &api.GetResponse{Found: true, Item: &api.Item{Key: "some/key", Value: make([]byte, shape[1]), Revision: 9}}
 			response.Answers = append(response.Answers, &api.Answer{Number: 1, Response: &api.Answer_Get{Get: got}})
 		}
-		for _, codec := range []encoding.CodecV2{standard, sharingCodec{standard}} {
+		for _, codec := range []encoding.CodecV2{standard, sharingCodec{}} {
 			b.Run(fmt.Sprintf("%dx%d/%T", shape[0], shape[1], codec), func(b *testing.B) {
 				for b.Loop() {
 					encoded, _ := codec.Marshal(response)

@@ -2,11 +2,14 @@ package plainhttp_test
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
@@ -39,7 +42,8 @@ func withServer(t *testing.T, test func(t *testing.T, send func(text string) net
 
 func statusLine(connection net.Conn) string {
 	line, _ := bufio.NewReader(connection).ReadString('\r')
-	return strings.TrimPrefix(strings.TrimSpace(line), "HTTP/1.1 ")
+	_, status, _ := strings.Cut(strings.TrimSpace(line), " ")
+	return status
 }
 
 func TestAHealthCheckThatNeverClosesItsConnectionsIsServedForAnHour(t *testing.T) {
@@ -53,16 +57,24 @@ func TestAHealthCheckThatNeverClosesItsConnectionsIsServedForAnHour(t *testing.T
 	})
 }
 
-func TestSilentConnectionsAreLimitedTo128AndToTenSeconds(t *testing.T) {
+func TestSilentConnectionsAreLimitedTo128AndToTenSecondsAndKeepNoProbeOut(t *testing.T) {
 	withServer(t, func(t *testing.T, send func(string) net.Conn) {
-		for range 128 {
-			send("")
+		var open atomic.Int32
+		for range 500 {
+			connection := send("")
+			open.Add(1)
+			go func() {
+				_, _ = io.Copy(io.Discard, connection)
+				open.Add(-1)
+			}()
+			synctest.Wait()
 		}
-		for _, want := range []string{"", "200 OK"} {
+		for _, want := range []string{"128 200 OK", "0 200 OK"} {
 			time.Sleep(6 * time.Second)
-			if got := statusLine(send(request)); got != want {
-				t.Errorf("got %q, want %q", got, want)
+			if got := fmt.Sprint(open.Load(), " ", statusLine(send(strings.Replace(request, "1.1", "1.0", 1)))); got != want {
+				t.Errorf("silent connections, and the response to a probe: got %q, want %q", got, want)
 			}
+			synctest.Wait()
 		}
 	})
 }

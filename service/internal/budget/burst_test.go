@@ -229,13 +229,18 @@ func TestALockIsKeptBesideClientsThatUploadSlowlyToAllServers(t *testing.T) {
 		defer stop()
 		for id := range c.Services {
 			connection := c.Dial(id, grpc.WithContextDialer(c.Network.Dialer(slowHost)))
-			c.Network.Impair(slowHost, memhosts.Host(id), memnet.Impairment{ByteTime: 400 * time.Microsecond})
+			c.Network.Impair(slowHost, memhosts.Host(id), memnet.Impairment{ByteTime: 500 * time.Microsecond})
 			defer c.Network.Reset(slowHost, memhosts.Host(id))
 			for range largeRequestsMax + 1 {
 				uploads.Go(func() { putOverGRPC(connection)(ctx, megabyte) })
 			}
 		}
-		time.Sleep(slow.Pick(4*time.Minute, time.Hour))
+		for id := range c.Services {
+			for begun := time.Now(); memcluster.InUse(c.Services[id])["charged bytes"] < 57e6 && time.Since(begun) < time.Hour; {
+				time.Sleep(time.Second)
+			}
+		}
+		time.Sleep(slow.Pick(time.Minute, time.Hour))
 		c.Ctx = ctx // The cluster's own context has ended by now.
 		for name, way := range waysToPut {
 			if got := way(c, c.Leader())(ctx, []byte("small")); got != "OK" {

@@ -15,5 +15,6 @@
 //   - No request waits for the budget inside gRPC, which would buffer its body meanwhile.
 //
 // budget.go has the rule and the sizes. receive.go reads the messages of gRPC, skim.go looks at them without decoding
-// them, and grpc.go ties their charges to calls. Package httpapi charges the bodies of HTTP requests.
+// them, and grpc.go and stream.go tie their charges to calls. results.go charges the long results of reads. Package
+// httpapi charges the bodies and results of HTTP requests.
 package budget

@@ -149,6 +149,11 @@ func (g *Gateway) list(ctx context.Context, w http.ResponseWriter, r *http.Reque
 	if err != nil {
 		return err
 	}
+	charged, err := g.budget.ChargeResult(answer)
+	if err != nil {
+		return err
+	}
+	defer g.budget.Release(charged)
 	empty := page{
 		Items: []kvjson.Item{}, Revision: answer.GetRevision(), More: answer.GetMore(),
 		Unapplied: g.unapplied(ctx, request.GetFreshness()),

@@ -54,6 +54,11 @@ func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return g.requests.Ask(asking, request, func() { lift() })
 	}
 	queried, err := forwarding.Serve(ctx, g.forwarder, request, local, forwarding.Member.Query)
+	if err != nil {
+		return err
+	}
+	charged, err := g.budget.ChargeResult(queried)
+	defer g.budget.Release(charged)
 	if err == nil {
 		respondBytes(w, queried.GetAnswer())
 	}

@@ -20,6 +20,10 @@ const reservedFiles = 256
 // of that, and the store and the requests need the rest.
 const connectionBytes = 128 << 10
 
+// The receive buffer of a connection begins with one of these sizes, and grows with the speed at which the server reads.
+// Thousands of uploads would fill the usual size at once, and it counts towards the memory of a container.
+const usualReceiveBytes, smallReceiveBytes = 128 << 10, 32 << 10
+
 var errTooManyConnections = errors.New("there are as many connections as the memory or the limit of open files allows " +
 	"(ulimit -n, LimitNOFILE)")
 
@@ -53,6 +57,9 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 	if open > l.openMax {
 		l.open.Add(-1)
 		return nil, errors.Join(errTooManyConnections, connection.Close())
+	}
+	if open <= l.openMax/16 { // A few connections can't take much memory, and need not wait for their buffers to grow.
+		setReceiveBuffer(connection, usualReceiveBytes)
 	}
 	forget := context.AfterFunc(l.closing, func() { _ = connection.Close() })
 	return &countedConnection{Conn: connection, limit: l, forget: forget, isSpare: l.isCrowded(open)}, nil
@@ -100,15 +107,15 @@ type countedConnection struct {
 	readInTurn int
 }
 
-// turnBytes is how much a connection may read before it lets other goroutines run.
-const turnBytes = 16 << 10
+// A connection may read its share of roundBytes, and at least turnBytesMin, before it lets other goroutines run.
+const roundBytes, turnBytesMin = 8 << 20, 16 << 10
 
 // Read implements [net.Conn]. Go runs goroutines in the order in which they became ready. Thousands of uploads would
 // therefore delay Raft's heartbeats, and gRPC would buffer their messages long before the handlers got to refuse them.
 // So uploads take turns: only one at a time is ready, and it goes on only after the other ready goroutines have run. No
 // turn is held during a read, so a slow client holds up no other client.
 func (c *countedConnection) Read(into []byte) (int, error) {
-	if c.readInTurn >= turnBytes {
+	if c.readInTurn >= turnBytesMin && int64(c.readInTurn)*c.limit.open.Load() >= roundBytes {
 		c.readInTurn = 0
 		c.limit.uploads <- struct{}{}
 		runtime.Gosched()

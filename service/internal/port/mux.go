@@ -67,7 +67,7 @@ type Config struct {
 // New returns a Mux, which accepts no connections until [Mux.Run] is called.
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
-	startBuffersSmall(listener)
+	setReceiveBuffer(listener, smallReceiveBytes)
 	if settings != nil {
 		settings = newHandshakeTurns().limit(withProtocols(settings))
 	}

@@ -212,6 +212,15 @@ func connectionOf(ctx context.Context) *pacedConnection {
 	return nil
 }
 
+// AfterClose calls a function in a new goroutine when the connection of a gRPC request closes, unless stop is called
+// first. For any other request, it does so when the request ends.
+func AfterClose(ctx context.Context, call func()) (stop func() bool) {
+	if connection := connectionOf(ctx); connection != nil {
+		return context.AfterFunc(connection.open, call)
+	}
+	return context.AfterFunc(ctx, call)
+}
+
 // UnaryPacing is a [grpc.UnaryServerInterceptor] that turns on pacing for a connection once a request on it has a
 // [SenderAddress].
 func UnaryPacing(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

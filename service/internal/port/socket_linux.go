@@ -1,7 +1,6 @@
 package port
 
 import (
-	"net"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -27,14 +26,10 @@ func tcpStateOf(socket probedSocket) (state tcpState) {
 	return state
 }
 
-// firstReceiveBytes is half of the receive buffer with which a connection begins, because Linux doubles the number.
-const firstReceiveBytes = 16 << 10
-
-// startBuffersSmall makes the receive buffers of a listener's connections begin small, and grow with the speed at which
-// the server reads. Linux begins with 128 KiB, which thousands of uploads fill at once, and which count towards the
-// memory of a container.
-func startBuffersSmall(listener net.Listener) {
-	socket, is := listener.(syscall.Conn)
+// setReceiveBuffer sets the size with which the receive buffer of a connection begins, or those of a listener's
+// connections. The buffers may still grow.
+func setReceiveBuffer(of any, bytes int) {
+	socket, is := of.(syscall.Conn)
 	if !is {
 		return
 	}
@@ -46,7 +41,7 @@ func startBuffersSmall(listener net.Listener) {
 		// Setting a size also locks it. A size that the application has locked stays, and so does the default before
 		// Linux 5.14, which can't unlock it again.
 		if locks, err := unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK); err == nil && locks == 0 {
-			_ = unix.SetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF, firstReceiveBytes)
+			_ = unix.SetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF, bytes/2) // Linux doubles it.
 			_ = unix.SetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK, 0)
 		}
 	})

@@ -13,7 +13,7 @@ func TestAReceiveBufferBeginsSmallAndMayGrow(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	startBuffersSmall(listener)
+	setReceiveBuffer(listener, smallReceiveBytes)
 	client, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,148 @@
+package budget
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/failures"
+)
+
+// A chargedStream charges a request of a pipeline until its response is sent, whether this server serves the pipeline or
+// forwards it. Any other message is charged until the handler responds, or asks for the next message.
+type chargedStream struct {
+	grpc.ServerStream
+	owner *GRPC
+	bytes byteStream
+	// sending holds an element during SendMsg, because RecvMsg sends refusals while the handler sends responses.
+	sending chan struct{}
+	// awaitsResult says that the next response is the result of a read. Only SendMsg uses it.
+	awaitsResult bool
+
+	// mutex guards the fields below, because a handler's goroutines may still use the stream after it has ended.
+	mutex    sync.Mutex
+	hasEnded bool
+	// held is the sum of the stream's charges. It consists of last and unanswered.
+	held int64
+	// last is the charge of the last message, apart from its requests in a pipeline.
+	last int64
+	// unanswered has the charges of a pipeline's requests, by their numbers.
+	unanswered map[uint64]sharedCharge
+}
+
+// A sharedCharge belongs to the requests that have one number, since a client may use a number several times.
+type sharedCharge struct{ cost, requests int64 }
+
+// RecvMsg implements [grpc.ServerStream].
+func (s *chargedStream) RecvMsg(message any) error {
+	s.mutex.Lock()
+	s.release(s.last)
+	s.last = 0
+	s.mutex.Unlock()
+	for {
+		charged, err := s.owner.receive(s.bytes, message.(proto.Message)) //nolint:errcheck // All services use Protocol Buffers.
+		if err == nil {
+			s.hold(message, charged)
+			return nil
+		}
+		s.owner.Budget.Release(charged)
+		refused, is := errors.AsType[*refusedBatchError](err)
+		if !is {
+			return err
+		}
+		if err := s.sendRefusals(refused); err != nil {
+			return err
+		}
+	}
+}
+
+// hold keeps the charge of a message. That of a pipeline is divided among its requests, by their sizes.
+func (s *chargedStream) hold(message any, charged int64) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.hasEnded {
+		s.owner.Budget.Release(charged)
+		return
+	}
+	s.held, s.last = s.held+charged, charged
+	batch, is := message.(*api.PipelineRequest)
+	if is && s.unanswered == nil {
+		s.unanswered = map[uint64]sharedCharge{}
+	}
+	for _, request := range batch.GetQuestions() {
+		cost, shared := min(s.last, Cost(proto.Size(request), 2)), s.unanswered[request.GetNumber()]
+		s.unanswered[request.GetNumber()] = sharedCharge{shared.cost + cost, shared.requests + 1}
+		s.last -= cost
+	}
+}
+
+// SendMsg implements [grpc.ServerStream].
+func (s *chargedStream) SendMsg(message any) error {
+	var err error
+	responses, isPipeline := message.(*api.PipelineResponse)
+	if isPipeline || s.awaitsResult {
+		s.awaitsResult = false
+		message, err = s.owner.chargeResult(s.Context(), message)
+	}
+	if err == nil {
+		err = s.send(message)
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	done := s.last
+	s.last = 0
+	for _, response := range responses.GetAnswers() {
+		number := response.GetNumber()
+		if shared := s.unanswered[number]; shared.requests > 1 {
+			cost := shared.cost / shared.requests
+			s.unanswered[number], done = sharedCharge{shared.cost - cost, shared.requests - 1}, done+cost
+		} else {
+			delete(s.unanswered, number)
+			done += shared.cost
+		}
+	}
+	s.release(done)
+	return err
+}
+
+func (s *chargedStream) send(message any) error {
+	s.sending <- struct{}{}
+	defer func() { <-s.sending }()
+	return s.ServerStream.SendMsg(message)
+}
+
+// sendRefusals gives each request of a skipped message its error.
+func (s *chargedStream) sendRefusals(refused *refusedBatchError) error {
+	// A refusal is a hundred times as long as its request can be, so they are sent a few at a time.
+	const perMessage = 64
+	refusal := apierror.Answer(refused.error).GetResponse()
+	for numbers := range slices.Chunk(refused.numbers, perMessage) {
+		responses := &api.PipelineResponse{Cluster: s.owner.Cluster()}
+		for _, number := range numbers {
+			responses.Answers = append(responses.Answers, &api.Answer{Number: number, Response: refusal})
+			s.owner.Failures.Count(failures.Answer{Err: refused.error})
+		}
+		if err := s.send(responses); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// release gives back a part of the stream's charges. The caller holds the mutex.
+func (s *chargedStream) release(cost int64) {
+	s.held -= cost
+	s.owner.Budget.Release(cost)
+}
+
+func (s *chargedStream) end() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.release(s.held)
+	s.hasEnded, s.last, s.unanswered = true, 0, nil
+}
