@@ -99,7 +99,7 @@ func (g *GRPC) Unary(ctx context.Context, request any, call *grpc.UnaryServerInf
 	err := g.begin(ctx, call.FullMethod)
 	if stream := bytesOf(ctx); stream != nil && err == nil {
 		var charged int64
-		charged, err = g.receive(stream, request.(proto.Message)) //nolint:errcheck // All services use Protocol Buffers.
+		charged, err = g.receive(ctx, stream, request.(proto.Message)) //nolint:errcheck // All services use Protocol Buffers.
 		defer g.Budget.Release(charged)
 	}
 	var response any

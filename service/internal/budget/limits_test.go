@@ -132,3 +132,29 @@ func TestAGRPCConnectionWithoutCallsIsClosedAfterAnHour(t *testing.T) {
 		}
 	})
 }
+
+func TestARefusedUploadClosesItsConnectionOnlyIfManyAreOpen(t *testing.T) {
+	for name, way := range waysToPut {
+		t.Run(name, func(t *testing.T) {
+			fixtures.WithCluster(t, 1, withMemory(tinyBytes), func(c *fixtures.Cluster) {
+				b := fixtures.BudgetOf(c.Services[1])
+				for b.Charge(100_000) {
+					defer b.Release(100_000)
+				}
+				hooks, _ := c.Services[1].Cluster().(interface{ OpenConnections() int64 })
+				for _, step := range [][2]int{{0, 1}, {8, 0}} {
+					others, wantKept := step[0], step[1]
+					for range others {
+						expect.Success(c, statusOver(c.Ctx, c.Dial(1)))
+					}
+					before := hooks.OpenConnections()
+					got := way(c, 1)(c.Ctx, megabyte)
+					time.Sleep(time.Second)
+					if kept := int(hooks.OpenConnections() - before); kept != wantKept || got == "OK" {
+						c.Errorf("beside %d connections: got %s and %d connections more, want a refusal and %d", others, got, kept, wantKept)
+					}
+				}
+			})
+		})
+	}
+}

@@ -2,6 +2,7 @@ package budget
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
 // gRPC's RecvMsg reads a whole message and decodes it, and offers no step between the length and the body. So this file
@@ -69,7 +71,7 @@ type refusedBatchError struct {
 
 // receive decodes the next message of a stream. It returns what it has charged, which the caller must release even
 // after an error. The error is [io.EOF] if the client has closed its side of the stream.
-func (g *GRPC) receive(stream byteStream, into proto.Message) (charged int64, _ error) {
+func (g *GRPC) receive(ctx context.Context, stream byteStream, into proto.Message) (charged int64, _ error) {
 	length, from, err := g.nextMessage(stream)
 	if err != nil {
 		return 0, err
@@ -82,7 +84,7 @@ func (g *GRPC) receive(stream byteStream, into proto.Message) (charged int64, _ 
 		}
 		more := Cost(room-1, 0) - charged
 		if !g.Budget.Charge(more) {
-			return charged, g.refuse(into, io.MultiReader(bytes.NewReader(data), from), ErrExhausted)
+			return charged, g.refuse(ctx, into, io.MultiReader(bytes.NewReader(data), from), ErrExhausted)
 		}
 		charged += more
 		data, err = fill(append(make([]byte, 0, room), data...), from)
@@ -92,11 +94,11 @@ func (g *GRPC) receive(stream byteStream, into proto.Message) (charged int64, _ 
 	}
 	parts := countParts(data, into.ProtoReflect().Descriptor())
 	if parts > partsMax {
-		return charged, g.refuse(into, bytes.NewReader(data), errTooManyParts)
+		return charged, g.refuse(ctx, into, bytes.NewReader(data), errTooManyParts)
 	}
 	more := Cost(0, parts)
 	if !g.Budget.Charge(more) {
-		return charged, g.refuse(into, bytes.NewReader(data), ErrExhausted)
+		return charged, g.refuse(ctx, into, bytes.NewReader(data), ErrExhausted)
 	}
 	if err := proto.Unmarshal(data, into); err != nil {
 		return charged + more, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
@@ -147,11 +149,13 @@ func fill(data []byte, from io.Reader) ([]byte, error) {
 
 // refuse returns the error for a message that is not decoded. The end of a call makes gRPC drop the rest of its message.
 // But a pipeline also carries other requests, so only the requests in this message are refused.
-func (g *GRPC) refuse(into proto.Message, from io.Reader, why error) error {
+func (g *GRPC) refuse(ctx context.Context, into proto.Message, from io.Reader, why error) error {
+	_, goesOn := into.(*api.PipelineRequest)
 	if errors.Is(why, ErrExhausted) {
 		g.Causes.Note(recording.Overload)
+		goesOn = !port.DismissUploader(ctx) && goesOn
 	}
-	if _, is := into.(*api.PipelineRequest); !is {
+	if !goesOn {
 		return why
 	}
 	numbers, err := skimNumbers(from)

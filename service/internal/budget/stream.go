@@ -44,8 +44,8 @@ func (s *chargedStream) RecvMsg(message any) error {
 	s.release(s.last)
 	s.last = 0
 	s.mutex.Unlock()
-	for {
-		charged, err := s.owner.receive(s.bytes, message.(proto.Message)) //nolint:errcheck // All services use Protocol Buffers.
+	for request, _ := message.(proto.Message); ; {
+		charged, err := s.owner.receive(s.Context(), s.bytes, request)
 		if err == nil {
 			s.hold(message, charged)
 			return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/budget"
+	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
 // The operating system buffers a body until it is read, and that memory counts towards the limit of a container.
@@ -36,16 +37,24 @@ func (g *Gateway) chargeBody(ctx context.Context, w http.ResponseWriter, r *http
 		return cost, nil
 	}
 	g.causes.Note(recording.Overload)
-	// Most clients read no response until they have sent their body, and would otherwise see only a broken connection.
-	select {
-	case g.discarding <- struct{}{}:
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout))
-		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, lengthMax+1))
-		<-g.discarding
-	case <-ctx.Done():
+	if port.DismissUploader(ctx) || !g.discardBody(ctx, w, r, lengthMax+1) {
 		w.Header().Set("Connection", "close") // Otherwise net/http would wait for the body before it responds.
 	}
 	return 0, budget.ErrExhausted
+}
+
+// discardBody reads the body of a refused request, and reports whether it has done so in time. Most clients read no response
+// until they have sent their body, and would otherwise see only a broken connection.
+func (g *Gateway) discardBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) bool {
+	select {
+	case g.discarding <- struct{}{}:
+		defer func() { <-g.discarding }()
+	case <-ctx.Done():
+		return false
+	}
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout))
+	_, err := io.Copy(io.Discard, io.LimitReader(r.Body, limit))
+	return err == nil
 }
 
 // awaitBudget reports whether a cost could be charged in time.

@@ -65,6 +65,7 @@ type callerKey struct{}
 // withCaller is the [http.Server.ConnContext] that adds the socket and the client's certificate to a connection's
 // context. [http.Request.TLS] would not do, because package http does not see the TLS below a [peekedConnection].
 func withCaller(ctx context.Context, connection net.Conn) context.Context {
+	ctx = context.WithValue(ctx, countedKey{}, layerOf[*countedConnection](connection))
 	return context.WithValue(withSocket(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
 }
 

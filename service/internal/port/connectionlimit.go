@@ -5,19 +5,17 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // reservedFiles is how many file descriptors are reserved for the log, snapshots and connections to other servers. The
 // reserve is never more than half of the process's limit.
 const reservedFiles = 256
 
-// connectionBytes is how much of the process's memory allows one connection. An uploading gRPC client takes about half
-// of that, and the store and the requests need the rest.
+// connectionBytes is how much of the process's memory allows one connection. An idle connection takes a third of that.
+// One that uploads takes most of it, which is why crowding.go closes some.
 const connectionBytes = 128 << 10
 
 // The receive buffer of a connection begins with one of these sizes, and grows with the speed at which the server reads.
@@ -63,36 +61,6 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 	}
 	forget := context.AfterFunc(l.closing, func() { _ = connection.Close() })
 	return &countedConnection{Conn: connection, limit: l, forget: forget, isSpare: l.isCrowded(open)}, nil
-}
-
-// isCrowded reports whether a number of open connections reaches into the last eighth of the limit. Applications can't
-// keep such a connection, so that the status, health checks, operators and the other members still get in.
-func (l *connectionLimit) isCrowded(open int64) bool { return open > l.openMax-l.openMax/8 }
-
-// CloseWhenCrowded wraps the handler of [Mux.HTTP], so that a response closes its connection once three quarters of the
-// limit are used. Idle HTTP connections, such as those that a health check has forgotten, then never crowd the port.
-func (m *Mux) CloseWhenCrowded(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if m.limit.open.Load() > m.limit.openMax/4*3 {
-			w.Header().Set("Connection", "close")
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// DismissIfCrowded reports whether the gRPC call of an application must be refused, because its connection was opened in a
-// crowded port, and the port is still crowded. The connection is then closed, once the refusal has had time to leave.
-func DismissIfCrowded(ctx context.Context) bool {
-	paced := connectionOf(ctx)
-	if paced == nil {
-		return false
-	}
-	c := layerOf[*countedConnection](paced.Conn)
-	if c == nil || !c.isSpare || !c.limit.isCrowded(c.limit.open.Load()) || IsFromMember(ctx) {
-		return false
-	}
-	time.AfterFunc(CloseTimeout/10, func() { _ = c.Close() })
-	return true
 }
 
 // A countedConnection counts towards a [connectionLimit] until it is first closed.
