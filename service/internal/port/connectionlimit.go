@@ -14,8 +14,8 @@ import (
 // reserve is never more than half of the process's limit.
 const reservedFiles = 256
 
-// connectionBytes is how much of the process's memory allows one connection. An idle connection takes a third of that.
-// One that uploads takes most of it, which is why crowding.go closes some.
+// connectionBytes is how much of the process's memory allows one connection. One that uploads takes nearly half of
+// that, and the store and the requests need the rest.
 const connectionBytes = 128 << 10
 
 // The receive buffer of a connection begins with one of these sizes, and grows with the speed at which the server reads.

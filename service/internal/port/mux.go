@@ -68,12 +68,14 @@ type Config struct {
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
 	setReceiveBuffer(listener, smallReceiveBytes)
+	memory := c.MemoryBytes
 	if settings != nil {
 		settings = newHandshakeTurns().limit(withProtocols(settings))
+		memory /= 2 // The buffers and the stacks of TLS double what a connection takes.
 	}
 	return &Mux{
 		listener: listener, tls: settings, problems: c.Problems, causes: c.Causes,
-		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax(), c.MemoryBytes),
+		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax(), memory),
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }
