@@ -1,6 +1,7 @@
 package port
 
 import (
+	"net"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -43,6 +44,10 @@ func setReceiveBuffer(of any, bytes int) {
 		if locks, err := unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK); err == nil && locks == 0 {
 			_ = unix.SetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF, bytes/2) // Linux doubles it.
 			_ = unix.SetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK, 0)
+			// A connection's window would stay at that of its former buffer, and so never make this buffer grow.
+			if _, isConnection := of.(net.Conn); isConnection {
+				_ = unix.SetsockoptInt(int(descriptor), unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, bytes/2)
+			}
 		}
 	})
 }

@@ -25,15 +25,20 @@ func TestAReceiveBufferBeginsSmallAndMayGrow(t *testing.T) {
 	}
 	defer accepted.Close()
 	raw, _ := accepted.SyscallConn()
-	var size, locks int
-	_ = raw.Control(func(descriptor uintptr) {
-		size, _ = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF)
-		locks, err = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK)
-	})
-	if err != nil {
-		t.Skip("this kernel can't unlock a buffer's size:", err)
-	}
-	if size != 32<<10 || locks != 0 {
-		t.Errorf("got %d bytes and the locks %d, want 32 KiB and none", size, locks)
+	for _, want := range []int{smallReceiveBytes, usualReceiveBytes} {
+		var size, window, locks int
+		_ = raw.Control(func(descriptor uintptr) {
+			size, _ = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_RCVBUF)
+			window, _ = unix.GetsockoptInt(int(descriptor), unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP)
+			locks, err = unix.GetsockoptInt(int(descriptor), unix.SOL_SOCKET, unix.SO_BUF_LOCK)
+		})
+		if err != nil {
+			t.Skip("this kernel can't unlock a buffer's size:", err)
+		}
+		// A window that is much smaller than its buffer never grows.
+		if size != want || window < want/3 || locks != 0 {
+			t.Errorf("got %d bytes, a window of %d and the locks %d, want %d, about half of that, and none", size, window, locks, want)
+		}
+		setReceiveBuffer(accepted, usualReceiveBytes)
 	}
 }
