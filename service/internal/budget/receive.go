@@ -92,18 +92,31 @@ func (g *GRPC) receive(ctx context.Context, stream byteStream, into proto.Messag
 			return charged, err
 		}
 	}
-	parts := countParts(data, into.ProtoReflect().Descriptor())
-	if parts > partsMax {
+	// Counting takes as long as decoding, and a short message can't have many more parts than the limit.
+	if len(data) > 3*partsMax && countParts(data, into.ProtoReflect().Descriptor()) > partsMax {
 		return charged, g.refuse(ctx, into, bytes.NewReader(data), errTooManyParts)
 	}
-	more := Cost(0, parts)
+	if err := proto.Unmarshal(data, into); err != nil {
+		return charged, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
+	}
+	more := Cost(0, pipelinedParts(into))
 	if !g.Budget.Charge(more) {
 		return charged, g.refuse(ctx, into, bytes.NewReader(data), ErrExhausted)
 	}
-	if err := proto.Unmarshal(data, into); err != nil {
-		return charged + more, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
-	}
 	return charged + more, nil
+}
+
+// requestParts is how many parts a request in a pipeline usually has: the request, its operation and its session.
+const requestParts = 3
+
+// pipelinedParts returns about how many parts the requests in a message of a pipeline have, and at most [partsMax]. Any other
+// message has a call of its own, and the limit on calls allows for its parts.
+func pipelinedParts(message proto.Message) (parts int) {
+	batch, _ := message.(*api.PipelineRequest)
+	for _, request := range batch.GetQuestions() {
+		parts += requestParts + len(request.GetTransact().GetConditions()) + len(request.GetTransact().GetChanges())
+	}
+	return min(parts, partsMax)
 }
 
 // nextMessage waits for the next message, and returns its length on the wire, and a reader of its uncompressed bytes.

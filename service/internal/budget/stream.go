@@ -27,16 +27,30 @@ type chargedStream struct {
 	// mutex guards the fields below, because a handler's goroutines may still use the stream after it has ended.
 	mutex    sync.Mutex
 	hasEnded bool
-	// held is the sum of the stream's charges. It consists of last and unanswered.
+	// held is the sum of the stream's charges. It consists of last, short and unanswered.
 	held int64
 	// last is the charge of the last message, apart from its requests in a pipeline.
 	last int64
-	// unanswered has the charges of a pipeline's requests, by their numbers.
+	// short has the charges of a pipeline's short requests, which are too many to be worth telling apart.
+	short sharedCharge
+	// unanswered has the charges of its other requests, by their numbers.
 	unanswered map[uint64]sharedCharge
 }
 
-// A sharedCharge belongs to the requests that have one number, since a client may use a number several times.
+// shortCost is the average cost up to which the requests in a message are short.
+const shortCost = 4 << 10
+
+// A sharedCharge is divided evenly among some requests. A client may give several requests the same number.
 type sharedCharge struct{ cost, requests int64 }
+
+// take removes the share of one request, and returns it.
+func (c *sharedCharge) take() (share int64) {
+	if c.requests > 0 {
+		share = c.cost / c.requests
+		c.cost, c.requests = c.cost-share, c.requests-1
+	}
+	return share
+}
 
 // RecvMsg implements [grpc.ServerStream].
 func (s *chargedStream) RecvMsg(message any) error {
@@ -70,12 +84,17 @@ func (s *chargedStream) hold(message any, charged int64) {
 		return
 	}
 	s.held, s.last = s.held+charged, charged
-	batch, is := message.(*api.PipelineRequest)
-	if is && s.unanswered == nil {
+	batch, _ := message.(*api.PipelineRequest)
+	count := int64(len(batch.GetQuestions()))
+	if count > 0 && charged <= count*shortCost {
+		s.short, s.last = sharedCharge{s.short.cost + charged, s.short.requests + count}, 0
+		return
+	}
+	if count > 0 && s.unanswered == nil {
 		s.unanswered = map[uint64]sharedCharge{}
 	}
 	for _, request := range batch.GetQuestions() {
-		cost, shared := min(s.last, Cost(proto.Size(request), 2)), s.unanswered[request.GetNumber()]
+		cost, shared := min(s.last, Cost(proto.Size(request), requestParts)), s.unanswered[request.GetNumber()]
 		s.unanswered[request.GetNumber()] = sharedCharge{shared.cost + cost, shared.requests + 1}
 		s.last -= cost
 	}
@@ -97,13 +116,15 @@ func (s *chargedStream) SendMsg(message any) error {
 	done := s.last
 	s.last = 0
 	for _, response := range responses.GetAnswers() {
-		number := response.GetNumber()
-		if shared := s.unanswered[number]; shared.requests > 1 {
-			cost := shared.cost / shared.requests
-			s.unanswered[number], done = sharedCharge{shared.cost - cost, shared.requests - 1}, done+cost
-		} else {
-			delete(s.unanswered, number)
-			done += shared.cost
+		shared, isLong := s.unanswered[response.GetNumber()]
+		if !isLong {
+			done += s.short.take()
+			continue
+		}
+		done += shared.take()
+		s.unanswered[response.GetNumber()] = shared
+		if shared.requests == 0 {
+			delete(s.unanswered, response.GetNumber())
 		}
 	}
 	s.release(done)
@@ -144,5 +165,5 @@ func (s *chargedStream) end() {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.release(s.held)
-	s.hasEnded, s.last, s.unanswered = true, 0, nil
+	s.hasEnded, s.last, s.short, s.unanswered = true, 0, sharedCharge{}, nil
 }
