@@ -19,8 +19,14 @@ const lingerTime = time.Minute
 // client whose machine is gone may stay in a lock's queue.
 const silentConnectionTime = 150 * time.Second
 
+// hasWaiters reports whether a client may be waiting for a lock. A server that forwards such a request has no queue, and only
+// the request's charge shows it.
 func (m *Machine) hasWaiters() bool {
-	return m.Process != nil && memcluster.InUse(m.Process.Service)["queues for locks"] > 0
+	if m.Process == nil {
+		return false
+	}
+	counts := memcluster.InUse(m.Process.Service)
+	return counts["queues for locks"]+counts["charged bytes"] > 0
 }
 
 // CheckIdle checks that no server still counts requests or other resources as in use after all clients have stopped.
