@@ -25,6 +25,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
@@ -118,6 +119,14 @@ var waysToPut = map[string]func(c *fixtures.Cluster, id raft.ID) put{
 	},
 }
 
+// skipSlowCompression skips a burst of compressed values under the race detector, where it takes half a minute.
+func skipSlowCompression(t *testing.T) {
+	t.Helper()
+	if virtualtime.RaceDetector && strings.Contains(t.Name(), "gzip") {
+		t.Skip("compression is slow under the race detector")
+	}
+}
+
 // startBurst starts large puts. The function that it returns waits for them, and counts their outcomes.
 func startBurst(c *fixtures.Cluster, count int, one put) (outcomes func() map[string]int) {
 	var all sync.WaitGroup
@@ -138,6 +147,7 @@ func startBurst(c *fixtures.Cluster, count int, one put) (outcomes func() map[st
 func TestABurstOfLargeWritesGetsBusyWhileSmallWritesAreAdmitted(t *testing.T) {
 	for name, way := range waysToPut {
 		t.Run(name, func(t *testing.T) {
+			skipSlowCompression(t)
 			fixtures.WithCluster(t, 1, withMemory(containerBytes), func(c *fixtures.Cluster) {
 				const burst = 30
 				one := way(c, 1)
@@ -164,6 +174,7 @@ func TestABurstOfLargeWritesGetsBusyWhileSmallWritesAreAdmitted(t *testing.T) {
 func TestAServerWithEnoughMemoryRefusesNoWriteOfTheSameBurst(t *testing.T) {
 	for name, way := range waysToPut {
 		t.Run(name, func(t *testing.T) {
+			skipSlowCompression(t)
 			fixtures.WithCluster(t, 1, withMemory(4<<30), func(c *fixtures.Cluster) {
 				c.Disk(1).Hang()
 				outcomes := startBurst(c, 30, way(c, 1))
