@@ -1,7 +1,16 @@
 // Causality: a server's step depends on the message it received and on its own
 // earlier steps. Insignificant steps are skipped.
 
+import { causesOfTimeout, timedOut } from "./timeouts.js";
+
 /** @typedef {import("./model.js").Model} Model */
+
+/**
+ * @typedef {object} Cause
+ * @property {number} row
+ * @property {import("./trace.js").Message} [message] The message that the row has sent.
+ * @property {string} [words] What matters about the row, if its own description does not say that.
+ */
 
 /**
  * A row's direct causes: the row that sent its incoming message, and the previous
@@ -9,13 +18,12 @@
  *
  * @param {Model} model
  * @param {number} row
- * @returns {{row: number, message?: import("./trace.js").Message}[]}
+ * @returns {Cause[]}
  */
 function causesOf(model, row) {
 	const step = model.steps[row];
 	const causes = [];
-	for (let i = step.first; i < step.end; i++) {
-		const { kind, message } = model.events[i];
+	for (const { kind, message } of model.eventsOf(row)) {
 		if (kind === "step" && message) {
 			const delivery = model.deliveries.get(message.id);
 			if (delivery && delivery.sent >= 0 && delivery.sent < row) {
@@ -56,8 +64,7 @@ function previousOf(model, row, server) {
  * @param {number} row
  */
 function matters(model, row) {
-	const { story, first, end } = model.steps[row];
-	return story !== "" || model.events.slice(first, end).some(({ kind, message }) => kind === "step" && message?.kind === "VoteReply" && !message.reject);
+	return model.steps[row].story !== "" || model.eventsOf(row).some(({ kind, message }) => kind === "step" && message?.kind === "VoteReply" && !message.reject);
 }
 
 /** The maximum size of a causal history, more than a reader will follow. */
@@ -76,7 +83,7 @@ export function coneOf(model, row) {
 		if (cone.size > rowsMax) {
 			break;
 		}
-		causesOf(model, each).forEach((cause) => cone.add(cause.row));
+		[...causesOf(model, each), ...causesOfTimeout(model, each)].forEach((cause) => cone.add(cause.row));
 	}
 	return cone;
 }
@@ -87,15 +94,16 @@ export function coneOf(model, row) {
  *
  * @param {Model} model
  * @param {number} row
- * @returns {{row: number, message?: import("./trace.js").Message} | undefined}
+ * @returns {Cause | undefined}
  */
 function triggerOf(model, row) {
-	/** @param {number} of */
-	const eventsOf = (of) => model.events.slice(model.steps[of].first, model.steps[of].end);
+	if (timedOut(model, row)) {
+		return undefined; // even if a message has woken the server
+	}
 	const sent = causesOf(model, row).find(({ message }) => message);
-	const durable = eventsOf(row).find(({ kind }) => kind === "durable");
+	const durable = model.eventsOf(row).find(({ kind }) => kind === "durable");
 	for (let i = row - 1; !sent && durable && i >= Math.max(0, row - rowsMax); i--) {
-		if (eventsOf(i).some((e) => e.kind === "write" && e.server === durable.server && e.write?.number === durable.write?.number)) {
+		if (model.eventsOf(i).some((e) => e.kind === "write" && e.server === durable.server && e.write?.number === durable.write?.number)) {
 			return { row: i };
 		}
 	}
@@ -103,17 +111,17 @@ function triggerOf(model, row) {
 }
 
 /**
- * The chain of immediate causes, going back from a row.
+ * The chain of immediate causes, going back from a row. If it ends in an election timeout, that timeout's causes follow.
  *
  * @param {Model} model
  * @param {number} row
- * @param {number} length At most.
- * @returns {{row: number, message?: import("./trace.js").Message}[]}
+ * @param {number} length At most, without the causes of a timeout.
+ * @returns {Cause[]}
  */
 export function chainOf(model, row, length) {
 	const chain = [];
 	for (let cause = triggerOf(model, row); cause && chain.length < length; cause = triggerOf(model, cause.row)) {
 		chain.push(cause);
 	}
-	return chain;
+	return [...chain, ...causesOfTimeout(model, chain.at(-1)?.row ?? row)];
 }

@@ -200,6 +200,15 @@ export class Model {
 	}
 
 	/**
+	 * The events of a row.
+	 *
+	 * @param {number} row
+	 */
+	eventsOf(row) {
+		return this.events.slice(this.steps[row].first, this.steps[row].end);
+	}
+
+	/**
 	 * The links that were cut when a row had passed.
 	 *
 	 * @param {number} row

@@ -6,7 +6,7 @@ import { describeEvent, fateOf, isMissing, nameOf, sentence, describeRow, timeOf
 
 /** @typedef {import("./model.js").Model} Model */
 
-const chainMax = 6;
+const chainMax = 8; // enough to go back from an election to its timeout
 const eventsMax = 60;
 const clientsMax = 8;
 
@@ -37,15 +37,14 @@ function because(model, row) {
 	const items = chain.map((cause) => {
 		const by = cause.message ? make("span", { class: "by" }, `${nameOf(cause.message)} ${cause.message.from}→${cause.message.to}`) : "";
 		const link = make("button", { type: "button", class: "step", "data-row": String(cause.row) }, `${model.steps[cause.row].number}`);
-		return make("li", {}, link, make("span", {}, describeRow(model, cause.row), by));
+		return make("li", {}, link, make("span", {}, cause.words ?? describeRow(model, cause.row), by));
 	});
 	return [make("h4", {}, "Causes, most recent first"), make("ol", { class: "because" }, ...items)];
 }
 
 /** @param {Model} model @param {number} row */
 function messages(model, row) {
-	const { first, end } = model.steps[row];
-	const sent = model.events.slice(first, end).filter(({ kind }) => kind === "send");
+	const sent = model.eventsOf(row).filter(({ kind }) => kind === "send");
 	if (sent.length === 0) {
 		return [];
 	}

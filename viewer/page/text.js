@@ -1,5 +1,7 @@
 // Text for times, events and messages.
 
+import { timedOut } from "./timeouts.js";
+
 /** @typedef {import("./trace.js").TraceEvent} TraceEvent */
 /** @typedef {import("./model.js").Model} Model */
 
@@ -31,7 +33,15 @@ export function describeRow(model, row) {
 		return describeEvent(model.verdict.event);
 	}
 	if (step.number === 0) {
-		return "the cluster is created";
+		return "the recording begins";
+	}
+	if (timedOut(model, row)) {
+		return `server ${timedOut(model, row)} times out again, and repeats its pre-vote`;
+	}
+	const events = model.eventsOf(row);
+	const sent = events[0].input === "Tick" && events.find(({ kind }) => kind === "send")?.message;
+	if (sent) {
+		return `server ${sent.from} sends ${sent.kind} when a timer expires`;
 	}
 	for (let i = step.first; i < step.end; i++) {
 		const account = describeEvent(model.events[i]);

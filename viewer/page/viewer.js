@@ -19,6 +19,12 @@ import { readTrace } from "./trace.js";
 /** Recordings of so few steps are shown whole. */
 const shortMax = 60;
 
+/** @type {WeakMap<Element, Viewer>} */
+const viewers = new WeakMap();
+
+// The keys work wherever the focus is. One listener serves all viewers, so that none outlives its element.
+addEventListener("keydown", (event) => document.querySelectorAll(".viewer").forEach((element) => viewers.get(element)?.press(event)));
+
 export class Viewer {
 	/** @param {import("./trace.js").Heading} heading */
 	constructor(heading) {
@@ -31,10 +37,13 @@ export class Viewer {
 		const choose = (row) => this.select(row);
 		this.diagram = new Diagram(this.model, choose);
 		this.overview = new Overview(this.model, choose);
-		this.panel = new Panel(this.model, choose);
+		this.panel = new Panel(this.model, (row) => {
+			this.diagram.scroller.focus({ preventScroll: true }); // The button that has the focus is about to vanish.
+			this.select(row);
+		});
 		this.controls = this.makeControls();
 		this.element = make("section", { class: "viewer", "aria-label": "The recording" }, this.controls, this.overview.element, this.diagram.element, this.panel.element);
-		this.element.addEventListener("keydown", (event) => this.press(event));
+		viewers.set(this.element, this);
 	}
 
 	/**
@@ -131,7 +140,13 @@ export class Viewer {
 
 	/** @param {KeyboardEvent} event */
 	press(event) {
-		if (event.ctrlKey || event.metaKey || event.altKey || event.target === this.overview.range) {
+		const target = /** @type {Element} */ (event.target);
+		if (event.ctrlKey || event.metaKey || event.altKey || target.matches("input, select, pre")) {
+			return;
+		}
+		// From outside, the keys for long distances still scroll the page, and so do all while the diagram is out of sight.
+		const { top, bottom } = this.diagram.element.getBoundingClientRect();
+		if (!this.element.contains(target) && (/^(Page|Home|End)/.test(event.key) || bottom < 0 || top > innerHeight)) {
 			return;
 		}
 		const page = Math.floor(this.diagram.scroller.clientHeight / 40);

@@ -257,18 +257,28 @@ func TestALongRecordingDrawsOnlyWhatIsVisible(t *testing.T) {
 	}
 }
 
+// traceOf returns the trace file of a seed's run.
+func traceOf(t *testing.T, seed uint64) string {
+	t.Helper()
+	var lines strings.Builder
+	options := sim.OptionsFromSeed(seed, 0)
+	text := trace.NewLines(&lines, trace.Heading{Servers: int(options.Nodes) + int(options.Spares)})
+	var describer trace.Describer
+	sim.Trace(seed, options, func(e *trace.Event) {
+		describer.Describe(e)
+		text.WriteEvent(e)
+	})
+	if err := text.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return lines.String()
+}
+
 func TestTheLogsEndWhereTheServersSay(t *testing.T) {
 	address := served(t)
 	page := open(t, address, 800, 600, "light")
 	for _, seed := range []uint64{7, 8, 10, 12, 33} {
-		var lines strings.Builder
-		options := sim.OptionsFromSeed(seed, 0)
-		text := trace.NewLines(&lines, trace.Heading{Servers: int(options.Nodes) + int(options.Spares)})
-		sim.Trace(seed, options, text.WriteEvent)
-		if err := text.Close(); err != nil {
-			t.Fatal(err)
-		}
-		wrong := ask[string](page, `import("./check.js").then(({ check }) => check(%q))`, lines.String())
+		wrong := ask[string](page, `import("./check.js").then(({ check }) => check(%q))`, traceOf(t, seed))
 		if wrong != "" {
 			t.Errorf("seed %d: %s", seed, wrong)
 		}

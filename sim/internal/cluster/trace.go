@@ -68,17 +68,23 @@ func (c *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
 }
 
 // TraceFault adds the faults that have just begun to the trace. It recognizes them by the coverage counters that have
-// changed since Traced.Coverage was saved, and skips crashes and pauses, which are traced elsewhere. If it finds no
-// such fault but the set of cut links has changed, it traces that links have healed.
+// changed since Traced.Coverage was saved, and skips crashes and pauses, which are traced elsewhere.
 func (c *Cluster) TraceFault() {
-	emitted := false
 	for i, count := range c.Coverage {
 		if count != c.Traced.Coverage[i] && i != coverage.Crashes && i != coverage.Pauses {
 			c.TraceNetwork(cmp.Or(faultTexts[i], coverage.Names[i]))
-			emitted = true
 		}
 	}
-	if !emitted && !slices.Equal(c.Traced.cut, c.Network.Cuts(c.Count)) {
+	c.TraceCuts()
+}
+
+// TraceCuts adds to the trace that links have been cut or have healed, if no event has shown that yet.
+func (c *Cluster) TraceCuts() {
+	cuts := c.Network.Cuts(c.Count)
+	switch {
+	case slices.ContainsFunc(cuts, func(link [2]uint32) bool { return !slices.Contains(c.Traced.cut, link) }):
+		c.TraceNetwork("links are cut")
+	case len(cuts) < len(c.Traced.cut):
 		c.TraceNetwork("links heal")
 	}
 }

@@ -54,11 +54,12 @@ func (n *Network) EndFaults() {
 }
 
 // Cuts returns the cut links among the first count servers, as pairs of the sender's and the receiver's ID.
+// A fault may also mark a server's link to itself, which carries no message.
 func (n *Network) Cuts(count int) [][2]uint32 {
 	var cuts [][2]uint32
 	for from := range count {
 		for to := range count {
-			if n.Links[from][to].Cut {
+			if from != to && n.Links[from][to].Cut {
 				cuts = append(cuts, [2]uint32{uint32(from + 1), uint32(to + 1)})
 			}
 		}

@@ -18,6 +18,9 @@ func (s *Simulation) Until(time uint64) {
 // Step processes the next event. It fails the run and returns false if too many events have happened without time
 // passing.
 func (s *Simulation) Step() bool {
+	if s.Emit != nil {
+		s.TraceCuts() // The liveness checks cut and heal links between two events.
+	}
 	e := s.Queue.Take(&s.Decisions)
 	if e.At > s.Now {
 		s.Now = e.At
