@@ -121,12 +121,13 @@ func TestTheKeysStillScrollAReport(t *testing.T) {
 func TestATelephoneShowsEveryColumnOfTheServers(t *testing.T) {
 	for _, address := range []string{aFailure(t), recorded(t, 9, 0)} {
 		page := open(t, address, 360, 740, "light")
-		page.picture("phone")
 		hidden := ask[int](page, `(() => {
 			const [table, next] = [".table", ".next"].map((part) => document.querySelector(part));
 			document.querySelector(".first").click();
 			return Math.max(...Array.from({ length: 300 }, () => (next.click(), table.scrollWidth - table.clientWidth)));
 		})()`)
+		ask[any](page, `document.querySelector(".panel").scrollIntoView()`)
+		page.picture("phone")
 		if hidden > 0 {
 			t.Errorf("got %d pixels of the table cut off, want 0", hidden)
 		}
