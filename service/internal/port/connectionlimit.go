@@ -18,9 +18,10 @@ const reservedFiles = 256
 // that, and the store and the requests need the rest.
 const connectionBytes = 128 << 10
 
-// The receive buffer of a connection begins with one of these sizes, and grows with the speed at which the server reads.
-// Thousands of uploads would fill the usual size at once, and it counts towards the memory of a container.
-const usualReceiveBytes, smallReceiveBytes = 128 << 10, 32 << 10
+// The receive buffer of a connection grows with the speed at which the server reads. Thousands of uploads would fill the
+// system's usual size at once, and it counts towards the memory of a container. So the buffers begin with that size only
+// while all of them together fit into one of receiveShare parts of the memory, and with smallReceiveBytes beyond that.
+const receiveShare, smallReceiveBytes = 16, 32 << 10
 
 var errTooManyConnections = errors.New("there are as many connections as the memory or the limit of open files allows " +
 	"(ulimit -n, LimitNOFILE)")
@@ -30,6 +31,9 @@ var errTooManyConnections = errors.New("there are as many connections as the mem
 type connectionLimit struct {
 	openMax int64
 	open    atomic.Int64
+	// The first usualMax connections get the system's size of a receive buffer back, which is usualReceiveBytes.
+	usualMax          int64
+	usualReceiveBytes int
 	// Calling closeAll ends the context closing, which closes every connection.
 	closing  context.Context
 	closeAll context.CancelFunc
@@ -48,6 +52,18 @@ func newConnectionLimit(files uint64, memory int64) *connectionLimit {
 	return l
 }
 
+// limitReceiveBuffers makes the buffers of a listener's connections begin small, because they fill even before the
+// connections are accepted. It does nothing if the memory is 0, which means that it has no limit.
+func (l *connectionLimit) limitReceiveBuffers(listener net.Listener, memory int64) {
+	if memory == 0 {
+		return
+	}
+	l.usualReceiveBytes = setReceiveBuffer(listener, smallReceiveBytes)
+	if l.usualReceiveBytes > 0 {
+		l.usualMax = memory / receiveShare / int64(l.usualReceiveBytes)
+	}
+}
+
 // admit returns a wrapper that counts a connection until it is closed. If there are too many connections, admit closes
 // the new connection and returns [errTooManyConnections].
 func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
@@ -56,8 +72,8 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 		l.open.Add(-1)
 		return nil, errors.Join(errTooManyConnections, connection.Close())
 	}
-	if open <= l.openMax/16 { // A few connections can't take much memory, and need not wait for their buffers to grow.
-		setReceiveBuffer(connection, usualReceiveBytes)
+	if open <= l.usualMax {
+		setReceiveBuffer(connection, l.usualReceiveBytes)
 	}
 	forget := context.AfterFunc(l.closing, func() { _ = connection.Close() })
 	return &countedConnection{Conn: connection, limit: l, forget: forget, isSpare: l.isCrowded(open)}, nil

@@ -67,15 +67,16 @@ type Config struct {
 // New returns a Mux, which accepts no connections until [Mux.Run] is called.
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
-	setReceiveBuffer(listener, smallReceiveBytes)
 	memory := c.MemoryBytes
 	if settings != nil {
 		settings = newHandshakeTurns().limit(withProtocols(settings))
 		memory /= 2 // The buffers and the stacks of TLS double what a connection takes.
 	}
+	limit := newConnectionLimit(openFilesMax(), memory)
+	limit.limitReceiveBuffers(listener, memory)
 	return &Mux{
 		listener: listener, tls: settings, problems: c.Problems, causes: c.Causes,
-		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax(), memory),
+		certificates: c.Certificates, limit: limit,
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }

@@ -6,4 +6,4 @@ package port
 func tcpStateOf(probedSocket) tcpState { return tcpState{} }
 
 // setReceiveBuffer does nothing, because only on Linux can a buffer whose size was set still grow.
-func setReceiveBuffer(any, int) {}
+func setReceiveBuffer(any, int) int { return 0 }
