@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/failures"
 )
 
 const (
@@ -55,12 +56,14 @@ func Fits(more, used, limit int64) bool { return headroom*more <= limit-used }
 type Budget struct {
 	limit int64
 	used  atomic.Int64
+	// causes is told of each result that does not fit.
+	causes failures.Causes
 }
 
 // New returns the budget of a server with the given memory. However small that is, the budget admits a request of the
 // greatest length, because a client would otherwise retry that request in vain.
-func New(memory int64, lengthMax int) *Budget {
-	return &Budget{limit: max(memory/requestsShare, headroom*Cost(lengthMax, partsMax))}
+func New(memory int64, lengthMax int, causes failures.Causes) *Budget {
+	return &Budget{limit: max(memory/requestsShare, headroom*Cost(lengthMax, partsMax)), causes: causes}
 }
 
 // Limit returns the size of the budget in bytes.

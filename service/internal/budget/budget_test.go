@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
 )
 
 func TestTheMemoryIsTheLeastOfTheLimitsThatAreKnown(t *testing.T) {
@@ -26,7 +27,7 @@ func TestTheMemoryIsTheLeastOfTheLimitsThatAreKnown(t *testing.T) {
 
 func TestRequestsOfAnySizeLeaveRoomForOneOfHalfThatSize(t *testing.T) {
 	for length := 1 << 20; length >= 64; length = length * 2 / 3 {
-		b := New(512<<20, 1<<20)
+		b := New(512<<20, 1<<20, nil)
 		for b.Charge(Cost(length, 0)) {
 		}
 		if fits := b.Charge(Cost(length/2, 0)); !fits || b.Used() > b.Limit() || b.Used() < b.Limit()/4*3 {
@@ -37,7 +38,7 @@ func TestRequestsOfAnySizeLeaveRoomForOneOfHalfThatSize(t *testing.T) {
 
 func TestTheLongestRequestFitsIntoTheBudgetOfAnyMemory(t *testing.T) {
 	for _, length := range []int{protocol.ValueBytesMax, protocol.CommandLimitMax} {
-		if b := New(1, length); !b.Charge(Cost(length, 0)) || !b.Charge(Cost(0, partsMax/2)) {
+		if b := New(1, length, nil); !b.Charge(Cost(length, 0)) || !b.Charge(Cost(0, partsMax/2)) {
 			t.Errorf("a request of %d bytes is refused by an empty budget of %d", length, b.Limit())
 		}
 	}
@@ -101,4 +102,18 @@ func FuzzSkimmingAgreesWithDecoding(f *testing.F) {
 			t.Errorf("got the numbers %v and %v, want %v", numbers, err, want)
 		}
 	})
+}
+
+func TestTheFlightRecorderLearnsOfEachResultThatDoesNotFit(t *testing.T) {
+	var causes []recording.Kind
+	b := New(1, 1<<20, func(why recording.Kind) { causes = append(causes, why) })
+	result := &api.QueryResponse{Answer: make([]byte, 1<<20)}
+	for {
+		if _, err := b.ChargeResult(result); err != nil {
+			break
+		}
+	}
+	if want := []recording.Kind{recording.Overload}; !slices.Equal(causes, want) {
+		t.Errorf("got the causes %v, want %v", causes, want)
+	}
 }

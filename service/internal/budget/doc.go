@@ -7,7 +7,7 @@
 //	             |                                |
 //	             +--> skip the body: BUSY         +--> too many: BAD_REQUEST
 //
-// The invariants are:
+// The parts are counted only in a message that is long enough to have too many. The invariants are:
 //
 //   - The charges never add up to more than the budget.
 //   - Requests of one size never use up the budget, so a smaller request, such as the renewal of a lock, still passes.

@@ -52,12 +52,14 @@ func isLongRead(answer *api.Answer) bool { return answer.GetRange() != nil || an
 
 // ChargeResult charges the result of a read, and returns the charge, which the caller must release once the result is
 // sent. It returns [ErrExhausted] if the result does not fit. A result of any length fits into an empty budget.
+// No result waits for the budget, because it would stay in memory meanwhile.
 func (b *Budget) ChargeResult(result any) (int64, error) {
 	cost := min(resultCost(result), b.limit/headroom/2)
 	if cost <= freeResultBytes {
 		return 0, nil
 	}
 	if !b.Charge(cost) {
+		b.causes.Note(recording.Overload)
 		return 0, ErrExhausted
 	}
 	return cost, nil
@@ -88,7 +90,6 @@ func (g *GRPC) chargeResult(ctx context.Context, result any) (any, error) {
 	if err == nil {
 		return result, nil
 	}
-	g.Causes.Note(recording.Overload)
 	batch, is := result.(*api.PipelineResponse)
 	if !is {
 		return nil, err
