@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -86,7 +87,7 @@ func errorOf(err error) *Error {
 		return known
 	}
 	answered := status.Convert(err)
-	e := &Error{Message: answered.Message(), code: answered.Code()}
+	e := &Error{Message: clientconn.Reword(answered.Message()), code: answered.Code()}
 	for _, detail := range answered.Details() {
 		switch d := detail.(type) {
 		case *errdetails.ErrorInfo:

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"regexp"
 	"sync"
 	"time"
 
@@ -108,7 +109,16 @@ func (c *newConnection) Read(into []byte) (int, error) {
 	return count, err
 }
 
-var errNoAnswer = fmt.Errorf("the server has accepted the connection, and does not answer: %w", os.ErrDeadlineExceeded)
+const noAnswer = "the server has accepted the connection, and does not answer"
+
+var (
+	errNoAnswer     = fmt.Errorf("%s: %w", noAnswer, os.ErrDeadlineExceeded)
+	wrappedNoAnswer = regexp.MustCompile(`connection error: desc = "[^"]*` + errNoAnswer.Error() + `"`)
+)
+
+// Reword corrects the message of a gRPC error if a server has not sent its first byte. gRPC blames the step that it was
+// in, such as the "authentication handshake", which would send the operator of a frozen server to its certificates.
+func Reword(message string) string { return wrappedNoAnswer.ReplaceAllString(message, noAnswer) }
 
 // SendingTime returns how long it may take to send so many bytes over a slow link. A response is not overdue before
 // that time has passed.

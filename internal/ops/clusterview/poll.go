@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -123,7 +124,7 @@ func isRefusal(err error) bool {
 
 // causeOf returns an error's message without gRPC's wrapping of connection errors.
 func causeOf(err error) string {
-	message := status.Convert(err).Message()
+	message := clientconn.Reword(status.Convert(err).Message())
 	if cause, wrapped := strings.CutPrefix(message, `connection error: desc = "`); wrapped {
 		return strings.TrimPrefix(strings.TrimSuffix(cause, `"`), "transport: Error while dialing: ")
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -17,7 +18,7 @@ func MessageOf(err error) string {
 	if known, is := errors.AsType[*client.Error](err); is {
 		return known.Message
 	}
-	return status.Convert(err).Message()
+	return clientconn.Reword(status.Convert(err).Message())
 }
 
 // isOutcomeUnknown reports whether a failed request may still have taken effect. gRPC reports a stream that was reset as Internal.
