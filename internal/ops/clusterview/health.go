@@ -39,14 +39,17 @@ func (c *Status) CanWrite() bool {
 	return c.Leader != 0 && !c.isMajorityStalled() && len(checkRestore(c)) == 0
 }
 
-// FailureTolerance says how many more failures a cluster with a leader survives.
+// FailureTolerance says how many more failures a cluster with a leader survives, or returns "" if that is not known.
 func (c *Status) FailureTolerance() string {
+	// A server that has just died is unreachable, until its peers stop counting it as heard.
+	isInDoubt := func(s Server) bool {
+		return s.State == NotAsked || s.State == Refusing || s.State == Unreachable && s.Part != "learner"
+	}
 	quorum := c.Quorum()
 	switch spare := c.SpareVoters(); {
 	case !c.Settled: // a status does not list both halves of a joint configuration
 		return "A membership change is in progress."
-	case slices.ContainsFunc(c.Servers, func(s Server) bool { return s.State == NotAsked || s.State == Refusing }),
-		c.seenSpareVoters() != spare:
+	case slices.ContainsFunc(c.Servers, isInDoubt), spare < 0, c.seenSpareVoters() != spare:
 		return ""
 	case spare <= 0 && spare < quorum.Spare():
 		return "Links are broken, so the failure of one voter may stop all writes."
