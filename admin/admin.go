@@ -112,7 +112,7 @@ func (c *Config) setDefaults() {
 func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
 	a.config.setDefaults()
-	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
+	a.observer = &clusterObserver{config: &a.config}
 	if a.config.Level != nil {
 		a.quietest = a.config.Level.Level()
 	}

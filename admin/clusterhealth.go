@@ -15,8 +15,9 @@ type clusterHealth struct {
 	Notices  []clusterview.Finding `json:"notices,omitempty"`
 	Servers  []serverView          `json:"servers"`
 	Term     uint64                `json:"term"`
-	Stored   uint64                `json:"stored"` // bytes
-	Quota    uint64                `json:"quota"`  // bytes; 0: there is none, or it is not known
+	Stored   uint64                `json:"stored"`   // bytes
+	Quota    uint64                `json:"quota"`    // bytes; 0: there is none, or it is outdated
+	Outdated bool                  `json:"outdated"` // no leader confirms Stored and Quota
 }
 
 // A serverView is one member in the picture of the cluster.
@@ -28,7 +29,7 @@ type serverView struct {
 	// Since is when the state was first seen. If Earlier, that was this server's first look at the member.
 	Since   time.Time `json:"since"`
 	Earlier bool      `json:"earlier"`
-	Lag     *uint64   `json:"lag"` // committed entries that it has not applied; nil: it has not answered
+	Lag     *uint64   `json:"lag"` // committed entries that it has not applied; nil: it or the leader has not answered
 	Version string    `json:"version"`
 	Problem string    `json:"problem"` // why it has not answered
 
@@ -58,7 +59,7 @@ func healthOf(view *clusterview.Status) *clusterHealth {
 	health := &clusterHealth{
 		Findings: view.Findings, Servers: []serverView{}, Term: view.Term, Stored: view.StoredBytes, Quota: view.QuotaBytes,
 	}
-	health.Notices = view.Notices
+	health.Notices, health.Outdated = view.Notices, view.Outdated
 	if view.Outdated {
 		health.Quota = 0
 	}
@@ -69,7 +70,7 @@ func healthOf(view *clusterview.Status) *clusterHealth {
 			ID: s.ID, incarnation: s.Incarnation, Address: cmp.Or(s.ClientAddress, s.Address), Voter: s.Part == "voter",
 			State: s.State, Version: s.Version, Problem: s.Problem,
 		}
-		if s.Answer != nil {
+		if s.Answer != nil && view.Leader == view.Newest.GetId() { // Only the leader knows what is committed.
 			shown.Lag = new(commit - min(commit, s.Applied))
 		}
 		health.Servers = append(health.Servers, shown)

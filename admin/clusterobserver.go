@@ -6,24 +6,32 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
-// pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
-const pollInterval = staleness
+const (
+	// pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
+	pollInterval = staleness
+	// pollTimeMax is how long a poll may take. A longer poll shows that this server has stood still, so its answers are
+	// old, and its timeouts say nothing about the other servers.
+	pollTimeMax = clusterview.StatusTimeout + time.Second
+	// verdictLifetime is how long a verdict counts as the present state. The next poll replaces it earlier.
+	verdictLifetime = pollInterval + pollTimeMax
+)
 
 // A clusterObserver polls the cluster whether or not a console is open, so that it can tell what happened earlier.
 type clusterObserver struct {
 	config *Config
-	began  chan struct{} // closed after the first poll
-	commit uint64        // the cluster's commit index at the previous poll
+	commit uint64 // the cluster's commit index at the previous poll
 
-	mutex   sync.Mutex
-	verdict *clusterHealth // nil: there was no poll yet
-	history metricsHistory
+	mutex    sync.Mutex
+	verdict  *clusterHealth // nil: there was no poll yet
+	polledAt time.Time      // when the verdict's poll ended
+	history  metricsHistory
 	// spare is known only while broken links lower it.
 	spare        int
 	isSpareKnown bool
@@ -32,14 +40,8 @@ type clusterObserver struct {
 // run polls the cluster until the context ends.
 func (o *clusterObserver) run(ctx context.Context) {
 	o.observe(ctx)
-	close(o.began)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pollInterval):
-			o.observe(ctx)
-		}
+	for environment.Sleep(ctx, pollInterval) {
+		o.observe(ctx)
 	}
 }
 
@@ -58,7 +60,12 @@ func (o *clusterObserver) observe(ctx context.Context) {
 		own.Version = o.config.Version
 		apistatus.AddProblems(own, o.config.problems().Present())
 	}
+	begun := time.Now()
 	replies := clusterview.Poll(ctx, clusterview.Query{Own: own, AskMember: o.config.StatusAt})
+	ended := time.Now()
+	if ended.Sub(begun) > pollTimeMax {
+		return
+	}
 	view := replies.StatusFrom(clusterview.Viewpoint{Own: own, Alone: o.config.StatusAt == nil, CommittedBefore: o.commit})
 	o.commit = 0
 	if view.Leader != 0 {
@@ -67,27 +74,32 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	var previous []serverView
-	if o.verdict != nil {
+	if ended.Sub(o.polledAt) <= verdictLifetime { // Otherwise a state may have begun at any time in between.
 		previous = o.verdict.Servers
 	}
 	o.spare = view.SpareVoters()
 	o.isSpareKnown = o.spare < view.Quorum().Spare()
-	o.verdict = healthOf(view)
+	o.verdict, o.polledAt = healthOf(view), ended
 	setStateTimes(o.verdict.Servers, previous, now)
 	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
 		o.history.add(&counterSample{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
 	}
 }
 
-// latest waits for the first poll, and returns the newest verdict and the history. The verdict is nil if there is none.
+// latest returns the present verdict and the history. After a start or a pause of this server, it waits for the next
+// poll. The verdict is nil if the context ends first.
 func (o *clusterObserver) latest(ctx context.Context) (*clusterHealth, []historyPeriod) {
-	select {
-	case <-ctx.Done():
-	case <-o.began:
+	for {
+		o.mutex.Lock()
+		verdict, age, periods := o.verdict, time.Since(o.polledAt), append([]historyPeriod{}, o.history.periods...)
+		o.mutex.Unlock()
+		if age <= verdictLifetime {
+			return verdict, periods
+		}
+		if !environment.Sleep(ctx, pollInterval/20) {
+			return nil, nil
+		}
 	}
-	o.mutex.Lock()
-	defer o.mutex.Unlock()
-	return o.verdict, append([]historyPeriod{}, o.history.periods...)
 }
 
 func (c *Config) problems() *problems.List { return hosting.ServerOf(c.Server).Problems() }

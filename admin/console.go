@@ -39,6 +39,8 @@ type clusterView struct {
 	Version string    `json:"version"`
 	Core    string    `json:"core"`
 	Now     time.Time `json:"now"`
+	Zone    string    `json:"zone"`   // the name of the server's time zone
+	Offset  int       `json:"offset"` // of that zone from UTC, in seconds
 
 	Role     string     `json:"role"`
 	Term     raft.Term  `json:"term"`
@@ -79,7 +81,7 @@ type leadershipView struct {
 	Leader     raft.ID   `json:"leader"`
 	Term       raft.Term `json:"term"`
 	Since      time.Time `json:"since"`
-	Leaderless float64   `json:"leaderless"` // seconds before it
+	Leaderless float64   `json:"leaderless"` // seconds for which this server had heard no leader before
 	Why        string    `json:"why"`
 }
 
@@ -101,7 +103,7 @@ func (a *Admin) cluster(w http.ResponseWriter, r *http.Request) {
 	view := a.view(current)
 	view.Verdict, view.History = a.observer.latest(ctx)
 	if view.Verdict == nil {
-		respond(w, http.StatusServiceUnavailable, "this server has not asked the other members yet\n")
+		respond(w, http.StatusServiceUnavailable, "this server has not asked the other members recently\n")
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -118,6 +120,7 @@ func (a *Admin) view(f *server.Metrics) *clusterView {
 		Committed: f.Committed, Commits: buckets(&f.CommitTimes), Fsyncs: buckets(&f.FsyncTimes),
 		Recording: f.Recording,
 	}
+	view.Zone, view.Offset = view.Now.Zone()
 	peers := map[raft.ID]*server.PeerMetrics{}
 	for i := range f.Peers {
 		peers[f.Peers[i].ID] = &f.Peers[i]
@@ -141,12 +144,18 @@ func leaderships(known []server.Leadership) []leadershipView {
 	views := []leadershipView{}
 	for i := len(known) - 1; i >= 0; i-- {
 		l := &known[i]
-		why := "the first that this server has known since it started"
+		previous := "the previous leader" // A term in between may have had a leader that this server has missed.
+		if i > 0 && known[i-1].Term+1 == l.Term {
+			previous = fmt.Sprintf("server %d", known[i-1].Leader)
+		}
+		why := "unknown, because this server did not see the election"
 		switch {
-		case i > 0 && l.Asked:
-			why = fmt.Sprintf("server %d had asked it to take over", known[i-1].Leader)
-		case i > 0:
-			why = fmt.Sprintf("a majority no longer heard server %d", known[i-1].Leader)
+		case i == 0:
+			why = "the oldest that this server remembers"
+		case l.Asked:
+			why = previous + " had asked it to take over"
+		case l.TimedOut:
+			why = "a majority no longer heard " + previous
 		}
 		views = append(views, leadershipView{l.Leader, l.Term, l.Since, l.Leaderless.Seconds(), why})
 	}

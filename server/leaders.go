@@ -21,8 +21,11 @@ type leaders struct {
 	leaderships  []Leadership
 	campaignTerm raft.Term // This is the term of this server's last campaign.
 	transferTerm raft.Term // This is the newest term that is known to have begun with a leadership transfer.
+	timeoutTerm  raft.Term // This is the newest term in which a candidate is known to have campaigned without a transfer.
 	clockDrift   clockDrift
 	lostLeaders  repetitions
+
+	pausedAt, resumedAt time.Time // These enclose the last time that the loop overslept by an election timeout or more.
 
 	lastAtElection raft.Index // This was the log's last index just after this server last won an election.
 }
@@ -37,6 +40,8 @@ func (l *leaders) observe(message *raft.Message) {
 		return
 	case message.Kind == raft.Vote && message.Force:
 		l.transferTerm = message.Term
+	case message.Kind == raft.Vote:
+		l.timeoutTerm = message.Term
 	case message.Kind == raft.Heartbeat:
 		l.clockDrift.addHeartbeat(message, l.now, l.config.host.clock.Now())
 	}
@@ -54,6 +59,7 @@ func (l *leaders) countCampaign(request *raft.Message) {
 		l.transferTerm = request.Term
 		l.counters.CampaignsByTransfer++
 	default:
+		l.timeoutTerm = request.Term
 		l.counters.CampaignsByTimeout++
 	}
 	l.campaignTerm = request.Term
@@ -158,11 +164,14 @@ type Leadership struct {
 	Term raft.Term
 	// Since is the time at which this server learned of the leader.
 	Since time.Time
-	// Leaderless is for how long this server had heard no leader before it learned of this leader.
+	// Leaderless is for how long this server had heard no leader before it learned of this leader. That includes a
+	// pause of this server, during which the other servers may have had a leader.
 	Leaderless time.Duration
-	// Asked reports that this server saw the previous leader transfer its leadership. Otherwise the election usually
-	// began because the previous leader had lost contact with a majority.
+	// Asked reports that this server saw the previous leader transfer its leadership.
 	Asked bool
+	// TimedOut reports that this server saw the election begin because a majority no longer heard a leader. If neither
+	// Asked nor TimedOut is set, this server has missed the election, as a learner always does.
+	TimedOut bool
 }
 
 // maxLeaderships is how many leaderships a server remembers for its metrics.
@@ -181,8 +190,15 @@ func (l *leaders) addLeadership(now role, leaderless time.Duration) {
 	if len(l.leaderships) == maxLeaderships {
 		l.leaderships = slices.Delete(l.leaderships, 0, 1)
 	}
+	// A server that resumes reads messages that are as old as its pause, and a leader still takes itself for one until its
+	// next check of the quorum. Neither shows that there was a leader.
+	if l.now.Add(-leaderless).Sub(l.resumedAt) < 2*l.config.ElectionTimeout {
+		leaderless = max(leaderless, l.now.Sub(l.pausedAt))
+	}
+	asked := l.transferTerm == now.term
 	l.leaderships = append(l.leaderships, Leadership{
-		Leader: now.leader, Term: now.term, Since: l.now, Leaderless: leaderless, Asked: l.transferTerm == now.term,
+		Leader: now.leader, Term: now.term, Since: l.now, Leaderless: leaderless,
+		Asked: asked, TimedOut: !asked && l.timeoutTerm == now.term,
 	})
 }
 

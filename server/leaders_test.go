@@ -27,7 +27,8 @@ func TestAnElectionIsLoggedCountedAndTraced(t *testing.T) {
 		f := s.currentMetrics()
 		s.Equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 2300 * time.Millisecond})
 		s.Equal("leaderships", f.Leaderships, []Leadership{
-			{Leader: 2, Term: 1, Since: start.Add(-time.Second)}, {Leader: 1, Term: 2, Since: won, Leaderless: 2300 * time.Millisecond},
+			{Leader: 2, Term: 1, Since: start.Add(-time.Second)},
+			{Leader: 1, Term: 2, Since: won, Leaderless: 2300 * time.Millisecond, TimedOut: true},
 		})
 		s.ExpectCount(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
 		s.ExpectCount(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)
@@ -58,6 +59,45 @@ func TestALeaderIsNotTakenAsAskedByATransferInAnotherTerm(t *testing.T) {
 		s.Sleep(time.Second)
 		s.depose()
 		s.Equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 2, Term: 2, Since: time.Now()})
+	})
+}
+
+func TestAServerHasHeardNoLeaderWhileItWasFrozen(t *testing.T) {
+	const frozen = 26 * time.Second
+	for name, row := range map[string]struct {
+		before, after func(*scriptedServer)
+		want          time.Duration
+	}{
+		"a leader": {func(s *scriptedServer) { s.lead("vvv") }, func(*scriptedServer) {}, frozen},
+		"a follower that reads an old heartbeat": {
+			func(s *scriptedServer) { s.follow("vvv") }, func(s *scriptedServer) { s.heartbeat(0) }, frozen,
+		},
+		"a follower whose leader has outlasted the pause": {func(s *scriptedServer) { s.follow("vvv") }, func(s *scriptedServer) {
+			for range 6 {
+				s.heartbeat(0)
+				s.Sleep(scriptedTimeout / 2)
+			}
+			s.heartbeat(0)
+		}, 0},
+	} {
+		withScriptedServer(t, nil, func(s *scriptedServer) {
+			row.before(s)
+			s.together(func() { s.Sleep(frozen) })
+			row.after(s)
+			s.depose()
+			s.Equal(name, s.currentMetrics().Leaderships[1].Leaderless, row.want)
+		})
+	}
+}
+
+func TestAFollowerKnowsWhyALeaderWasElectedIfItWasAskedForItsVote(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.send(2, raft.Message{Kind: raft.Vote, Term: 2})
+		s.depose()
+		s.depose()
+		all := s.currentMetrics().Leaderships
+		s.Equal("timed out, with and without a request", []bool{all[1].TimedOut, all[2].TimedOut}, []bool{true, false})
 	})
 }
 
