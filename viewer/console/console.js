@@ -1,98 +1,135 @@
 // The live console: the server's picture of the whole cluster, and its history. It is read-only, and keeps nothing.
 
-import { button, byID, make, put } from "../page/element.js";
+import { button, byID, make } from "../page/element.js";
 import { Incidents } from "../page/incidents.js";
+import { update } from "../page/update.js";
 import { readRecording } from "../page/viewer.js";
 import { charts } from "./chart.js";
 import { findings } from "./findings.js";
 import { history } from "./history.js";
 import { elections, members, quota, standing } from "./tables.js";
 import { topology } from "./topology.js";
+import { dated } from "./view.js";
 
 /** @typedef {import("./view.js").View} View */
 /** @typedef {import("./view.js").Level} Level */
 
 const pauseMs = 1000;
-/** The request timeout. A suspended server never answers. */
+/** The request timeouts, because a frozen server never answers. Recordings take longer, since they are read and replayed. */
 const timeoutMs = 5000;
+const recordingsTimeoutMs = 30000;
 
 /** The parts of the page, by the IDs of their places. */
 const parts = { findings, topology, members, quota, standing, history, charts, elections };
 const marks = { healthy: "✓", unknown: "?", degraded: "!", failing: "✕" };
 
+/** @type {View | undefined} */
+let shown;
+
 /** @param {View} view */
 function show(view) {
+	shown = view;
 	const { level, summary } = view.verdict;
-	say(level, summary, `As seen by server ${view.server} (${view.role}, term ${view.term}). Cluster ID ${view.cluster}, version ${view.version}, core ${view.core}.`);
+	const seenBy = view.server ? `As seen by server ${view.server} (${view.role}, term ${view.term}) of cluster ${view.cluster}. ` : "";
+	say(level, summary, `${seenBy}Version ${view.version}, core ${view.core}. Times are in the server's zone, ${view.zone}.`, "");
 	for (const [id, render] of Object.entries(parts)) {
-		put(byID(id), render(view));
+		update(byID(id), render(view));
 	}
 	byID("save").toggleAttribute("hidden", !view.recording);
 	byID("latest").toggleAttribute("hidden", !view.recording);
+}
+
+/** @param {string} why */
+function showStale(why) {
+	const notice = shown ? `Stale: this is the state of ${dated(shown.now, shown)} ${shown.zone}.` : "No data yet.";
+	say("unknown", "The state of the cluster is unknown.", `This console can't update, because ${why}. Open the console of another server.`, notice);
+	sayOfIncidents("The incidents are stale.", true); // They stay so after the server has returned, until their own next update.
 }
 
 /**
  * @param {Level} level
  * @param {string} text
  * @param {string} more
+ * @param {string} notice Unless it is empty, the data is stale. The notice stays in view wherever the page is scrolled to.
  */
-function say(level, text, more) {
-	document.title = `${marks[level]} ${text}`;
-	put(byID("verdict"), make(
-		"div", {},
-		make("p", { class: `rule ${level}` }, `${marks[level]} ${level}`),
-		make("h1", {}, text),
-		make("p", { class: "why" }, more),
-	));
+function say(level, text, more, notice) {
+	document.title = `${marks[level]} ${notice || text}`;
+	update(byID("stale"), ...(notice ? [new Text(`${notice} The console is not updating.`)] : []));
+	byID("cluster").classList.toggle("stale", notice !== "");
+	update(byID("verdict"), make("p", { class: `rule ${level}` }, `${marks[level]} ${level}`), make("h1", {}, text), make("p", { class: "why" }, more));
 }
 
-/** Polls the server. */
-async function follow() {
-	if (!document.hidden) {
-		try {
-			const answer = await fetch("cluster.json", { signal: /** @type {any} */ (AbortSignal).timeout(timeoutMs) });
-			if (!answer.ok) {
-				throw new Error(await answer.text());
-			}
-			show(await answer.json());
-		} catch (error) {
-			say("unknown", "This server is not responding.", "The data below is stale: open the console of another server. " + /** @type {Error} */ (error).message);
+/**
+ * Requests something from the server and reads the response. The message of an error is a clause for the reader.
+ *
+ * @template T
+ * @param {string} path
+ * @param {number} limitMs
+ * @param {(response: Response) => Promise<T>} read
+ */
+async function request(path, limitMs, read) {
+	const signal = /** @type {any} */ (AbortSignal).timeout(limitMs);
+	const response = await fetch(path, { signal }).catch(() => undefined);
+	try {
+		if (response?.ok) {
+			return await read(response);
 		}
-		document.documentElement.dataset.ready = "true";
+	} catch (error) {
+		throw new Error(signal.aborted ? "the server does not respond" : `the response is damaged (${/** @type {Error} */ (error).message})`);
 	}
+	throw new Error(response ? `the response was "${(await response.text()).trim() || response.status}"` : "the server does not respond");
+}
+
+/** Polls the server. It does so in a hidden tab too, whose title is still in view. */
+async function follow() {
+	await request("cluster.json", timeoutMs, (response) => response.json()).then(show).catch(({ message }) => showStale(message));
+	document.documentElement.dataset.ready = "true";
 	setTimeout(follow, pauseMs);
 }
 
 const incidents = new Incidents(() => []);
 
-/** Polls for incidents, but not while one is being read. */
+/**
+ * @param {string} text
+ * @param {boolean} areStale
+ */
+function sayOfIncidents(text, areStale) {
+	update(byID("recent"), new Text(text));
+	incidents.element.classList.toggle("stale", areStale);
+}
+
+/** Polls for incidents. That is work for all servers, so it waits while the tab is hidden. */
 async function followIncidents() {
-	if (!document.hidden && !incidents.chosen) {
-		const found = await fetch("incidents.json").then((answer) => answer.json()).catch(() => undefined); // The verdict tells.
-		if (found && !incidents.chosen) {
-			byID("recent").textContent = `${found.summary || found.headline} 'driftless explain --cluster' looks further back, and shows messages.`;
-			incidents.show(found);
-		}
+	if (document.hidden) {
+		sayOfIncidents("The incidents are being updated …", true);
+		await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
+	}
+	try {
+		const found = await request("incidents.json", recordingsTimeoutMs, (response) => response.json());
+		incidents.show(found);
+		sayOfIncidents(`${found.summary || found.headline} 'driftless explain --cluster' looks further back, and shows messages.`, false);
+	} catch (error) {
+		sayOfIncidents(`The incidents are stale, because ${/** @type {Error} */ (error).message}.`, true);
 	}
 	setTimeout(followIncidents, 6 * pauseMs);
 }
 
 /** Shows the newest steps that the flight recorder has, as they are now. */
 async function showLatest() {
-	latest.disabled = true; // the server replays them, which takes a while
+	if (latest.ariaDisabled === "true" || !shown) {
+		return;
+	}
+	latest.ariaDisabled = "true"; // A button that is really disabled would lose the focus.
+	const caption = `The steps up to ${dated(shown.now, shown)}. They are not updated.`;
 	byID("stage").replaceChildren(make("p", { class: "aside" }, "The server is replaying its latest steps …"));
 	try {
-		const answer = await fetch("recording");
-		if (!answer.ok || !answer.body) {
-			throw new Error(await answer.text());
-		}
-		const viewer = await readRecording(answer.body);
-		byID("stage").replaceChildren(viewer.element);
+		const viewer = await request("recording", recordingsTimeoutMs, ({ body }) => readRecording(/** @type {ReadableStream} */ (body)));
+		byID("stage").replaceChildren(make("p", { class: "aside" }, caption), viewer.element);
 		viewer.refresh();
 	} catch (error) {
-		byID("stage").replaceChildren(make("p", { class: "rule broken" }, `There is nothing to show: ${/** @type {Error} */ (error).message}`));
+		byID("stage").replaceChildren(make("p", { class: "rule broken" }, `There is nothing to show, because ${/** @type {Error} */ (error).message}.`));
 	}
-	latest.disabled = false;
+	latest.ariaDisabled = "false";
 }
 
 /**
@@ -110,7 +147,7 @@ byID("cluster").append(
 	make("div", { class: "overall" }, place("topology"), part("Servers", place("members"), place("quota"), place("standing"))),
 	part("Incidents", make("p", { id: "recent", class: "aside" }), incidents.element),
 	part("The last hour", place("history"), place("charts")),
-	part("Elections", place("elections")),
+	part("Elections", make("p", { class: "aside" }, "As this server saw them. The incidents show how long writes stopped."), place("elections")),
 	part(
 		"Flight recorder",
 		make("p", { class: "aside" }, "The recent inputs of this server's Raft core. 'driftless explain' merges the recordings of several servers."),
@@ -119,5 +156,6 @@ byID("cluster").append(
 	),
 );
 byID("more").append(...["metrics", "readyz", "log/level", "debug/pprof/"].map((path) => make("a", { href: "../" + path }, path)));
+document.addEventListener("freeze", () => showStale("the browser has suspended its tab"));
 follow();
 followIncidents();

@@ -21,15 +21,17 @@ function adviceOf({ advice, steps = [], command }) {
 }
 
 /** @param {View} view */
-export function findings({ verdict, now }) {
+export function findings(view) {
+	const { verdict } = view;
 	const items = [...verdict.findings, ...(verdict.notices ?? [])].map((finding) => {
 		const { level, text, servers: ids = [], details = [] } = finding;
 		// The time is that of the server's state, which says nothing about a problem of one that takes part.
 		const absent = verdict.servers.filter(({ id, state }) => ids.includes(id) && state !== "leader" && state !== "follower");
 		const servers = absent.map((server) =>
-			make("p", {}, `Server ${server.id}: since ${sinceOf(server, now)}. `, make("span", { class: "aside" }, server.problem)));
+			make("p", {}, `Server ${server.id}: since ${sinceOf(server, view)}. `, make("span", { class: "aside" }, server.problem)));
+		const key = text.replace(/\d[\w.]*/g, "") + ids; // A measurement in the text changes while the finding stays.
 		return make(
-			"li", { class: level },
+			"li", { "data-key": key, class: level },
 			make("h3", {}, text), ...servers, ...details.map((detail) => make("p", { class: "aside" }, detail)), ...adviceOf(finding),
 		);
 	});

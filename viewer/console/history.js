@@ -29,16 +29,16 @@ function stretches(view) {
 
 /** @param {View} view */
 export function history(view) {
-	const all = stretches(view).map((stretch, i, { length: count }) => {
-		const end = i === count - 1 ? "now" : clock(stretch.start + stretch.length * periodMs, view.now);
-		return { ...stretch, when: `seen between ${clock(stretch.start, view.now)} and ${end}` };
+	const all = stretches(view).map((stretch) => {
+		const end = Math.min(stretch.start + stretch.length * periodMs, Date.parse(view.now));
+		return { ...stretch, when: `seen between ${clock(stretch.start, view)} and ${clock(end, view)}` };
 	});
 	const warnings = all.filter(({ summary }) => summary).reverse().slice(0, warningsMax);
 	const caption = "Recent warnings in the cluster status, including brief ones. The incidents above show how long writes stopped.";
 	return make(
 		"div", {},
 		make("p", { class: "aside" }, warnings.length > 0 ? caption : "This server has seen no warnings in the cluster status."),
-		make("ol", {}, ...warnings.map(({ level, summary, when }) =>
-			make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
+		make("ol", {}, ...warnings.map(({ level, summary, start, when }) =>
+			make("li", { "data-key": String(start) }, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
 	);
 }

@@ -18,15 +18,16 @@ function table(columns, rows) {
 }
 
 /** @param {View} view */
-export function members({ verdict, server: own, now }) {
+export function members(view) {
+	const { verdict, server: own } = view;
 	const rows = verdict.servers.map((server) => {
 		const { id, state, voter, lag, version, address } = server;
 		const affected = isAffected(verdict, server);
 		return make(
-			"tr", { class: affected ? "affected" : "" },
+			"tr", { "data-key": String(id), class: affected ? "affected" : "" },
 			make("th", { scope: "row" }, String(id) + (id === own ? " (this one)" : "")),
 			make("td", {}, state + (voter ? "" : ", non-voting")),
-			make("td", {}, affected ? sinceOf(server, now) : "–"),
+			make("td", {}, affected ? sinceOf(server, view) : "–"),
 			make("td", {}, lag === null ? "–" : lag.toLocaleString("en")),
 			make("td", {}, version || "–"),
 			make("td", {}, address),
@@ -40,9 +41,10 @@ export function members({ verdict, server: own, now }) {
  *
  * @param {View} view
  */
-export function quota({ verdict: { stored, quota: limit } }) {
+export function quota({ verdict: { stored, quota: limit, outdated } }) {
 	if (limit === 0) {
-		return make("p", { class: "aside" }, stored > 0 ? `${size(stored)} stored, without a quota` : "");
+		const text = outdated ? "The stored size and the quota are unknown until a leader confirms them." : `${size(stored)} stored, without a quota`;
+		return make("p", { class: "aside" }, stored > 0 ? text : ""); // A custom state machine has neither.
 	}
 	const meter = make("meter", { value: String(stored), max: String(limit), "aria-label": "Quota usage" });
 	return make("p", {}, meter, `${size(stored)} stored, ${Math.floor((100 * stored) / limit)}% of the quota of ${size(limit)}`);
@@ -60,15 +62,15 @@ export function standing({ snapshot, applied, commit, durable, last }) {
 }
 
 /** @param {View} view */
-export function elections({ leaderships }) {
-	const rows = leaderships.map(({ leader, term, since, leaderless, why }) =>
+export function elections(view) {
+	const rows = view.leaderships.map(({ leader, term, since, leaderless, why }) =>
 		make(
-			"tr", {},
-			make("td", {}, dated(since)),
+			"tr", { "data-key": String(term) },
+			make("td", {}, dated(since, view)),
 			make("td", {}, `server ${leader}`),
 			make("td", {}, String(term)),
 			make("td", {}, leaderless < 0.001 ? "–" : leaderless.toFixed(leaderless < 10 ? 2 : 0) + " s"),
 			make("td", { class: "reason" }, why),
 		));
-	return table(["since", "leader", "term", "leaderless for", "reason"], rows);
+	return table(["known since", "leader", "term", "no leader heard for", "reason"], rows);
 }

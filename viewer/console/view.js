@@ -36,6 +36,7 @@
  * @property {number} term
  * @property {number} stored In bytes.
  * @property {number} quota In bytes; 0: none.
+ * @property {boolean} outdated No leader confirms those two.
  */
 
 /**
@@ -53,7 +54,7 @@
  * @property {number} leader
  * @property {number} term
  * @property {string} since
- * @property {number} leaderless Seconds before it.
+ * @property {number} leaderless Seconds for which the reporting server had heard no leader before.
  * @property {string} why
  */
 
@@ -64,6 +65,8 @@
  * @property {string} version
  * @property {string} core
  * @property {string} now
+ * @property {string} zone The name of the server's time zone.
+ * @property {number} offset Of that zone, in seconds.
  * @property {string} role
  * @property {number} term
  * @property {number} snapshot
@@ -93,27 +96,28 @@ export function lastHour({ history, now }) {
 }
 
 /**
- * A local time, as 2026-12-31 23:59:59.
+ * A time as 2026-12-31 23:59:59. It is in the server's zone, as are the server's logs and the texts of the incidents.
  *
  * @param {string | number} time
+ * @param {View} view
  */
-export const dated = (time) => new Date(time).toLocaleString("sv");
+export const dated = (time, { offset }) => new Date(new Date(time).getTime() + 1000 * offset).toISOString().slice(0, 19).replace("T", " ");
 
 /**
- * A local time, without the date if that is today's.
+ * A time, without the date if that is today's.
  *
  * @param {string | number} time
- * @param {string} now The server's time.
+ * @param {View} view
  */
-export const clock = (time, now) => dated(time).replace(dated(now).slice(0, "2026-12-31 ".length), "");
+export const clock = (time, view) => dated(time, view).replace(dated(view.now, view).slice(0, "2026-12-31 ".length), "");
 
 /**
  * Since when a server is in its state.
  *
  * @param {Server} server
- * @param {string} now
+ * @param {View} view
  */
-export const sinceOf = ({ since, earlier }, now) => clock(since, now) + (earlier ? " or earlier" : "");
+export const sinceOf = ({ since, earlier }, view) => clock(since, view) + (earlier ? " or earlier" : "");
 
 /**
  * Whether a server's state needs attention.

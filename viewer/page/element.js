@@ -88,7 +88,7 @@ export function copyable(text) {
 	const shown = make("pre", { tabindex: "0" }, text);
 	const copy = button("copy", { class: "copy" }, async () => {
 		getSelection()?.selectAllChildren(shown); // without clipboard access, the user can copy the selection
-		copy.textContent = (await copied(text)) ? "copied" : "selected";
+		copy.textContent = (await copied(shown.textContent ?? "")) ? "copied" : "selected";
 	});
 	return make("div", { class: "copyable" }, shown, copy);
 }

@@ -6,13 +6,13 @@ import { button, draw, make } from "./element.js";
  * @typedef {object} Timeline Times are in Unix milliseconds.
  * @property {number} from
  * @property {number} to
- * @property {number[]} writes A second, in each of equal parts of the time.
+ * @property {number[]} writes Log entries per second, in each of equal parts of the time.
  * @property {number[]} slowest Of them.
  * @property {[number, number][]} [unknown] When those two are not known.
  * @property {{server: number, states: Record<string, [number, number][]>}[]} lanes
  */
 
-/** @typedef {{from: number, to: number, label: string, title: string, mild: boolean, choose: () => void}} Mark */
+/** @typedef {{key: string, from: number, to: number, label: string, title: string, mild: boolean, choose: () => void}} Mark */
 
 /** @type {Record<string, Record<string, string>>} The rows of a lane, with words for their states. Later ones lie on top. */
 const rows = {
@@ -41,9 +41,9 @@ export function partsOf(time, offset) {
 /**
  * @param {Timeline} timeline
  * @param {Mark[]} marks The gravest first.
- * @param {number} offset Of the zone, in seconds.
+ * @param {{zone?: string, offset: number}} zone Its name, and its offset in seconds.
  */
-export function timelineOf(timeline, marks, offset) {
+export function timelineOf(timeline, marks, { zone = "", offset }) {
 	const { from, to } = timeline;
 	/** @type {(element: HTMLElement, begin: number, end: number) => HTMLElement} */
 	const placed = (element, begin, end) => {
@@ -56,7 +56,7 @@ export function timelineOf(timeline, marks, offset) {
 	const longestFirst = [...visible].sort((a, b) => b.to - b.from - (a.to - a.from)); // Short ones lie on top.
 	/** @param {boolean} mild */
 	const buttons = (mild) => longestFirst.filter((mark) => mark.mild === mild).map(({ title, choose, ...mark }) =>
-		placed(button("", { title, "aria-label": title, class: mild ? "mild" : "" }, choose), mark.from, mark.to));
+		placed(button("", { "data-key": mark.key, title, "aria-label": title, class: mild ? "mild" : "" }, choose), mark.from, mark.to));
 	const unknown = () => (timeline.unknown ?? []).map(([begin, end]) => {
 		const title = "Unknown: the recording of that time's leader is missing";
 		return placed(make("i", { "data-state": "uncounted", title }, make("span", {}, "unknown")), begin, end);
@@ -79,10 +79,10 @@ export function timelineOf(timeline, marks, offset) {
 		...row("", "numbers", ...numbers),
 		...row("incidents", "marks", ...buttons(false)),
 		...(visible.some(({ mild }) => mild) ? row("faults", "marks", ...buttons(true)) : []),
-		...row("writes", "curve", ...curve(timeline.writes, "per second"), ...unknown()),
+		...row("commits", "curve", ...curve(timeline.writes, "log entries per second"), ...unknown()),
 		...row("latency", "curve", ...curve(timeline.slowest, "ms"), ...unknown()),
 		...lanes,
-		...row("", "times", ...labels),
+		...row(zone, "times", ...labels),
 	);
 }
 
@@ -111,7 +111,7 @@ function numbered(marks, { from, to }) {
 export function legendOf({ unknown }) {
 	const meanings = {
 		leads: "leader", runs: "follower", leaderless: "no leader", restart: "stopped", pause: "slow or paused",
-		crash: "down, cut off or full", unrecorded: "not recorded", ...(unknown && { uncounted: "writes unknown" }),
+		crash: "down, cut off or full", unrecorded: "not recorded", ...(unknown && { uncounted: "commits unknown" }),
 	};
 	const samples = Object.entries(meanings).map(([state, words]) => make("span", {}, make("i", { "data-state": state }), words));
 	return make("p", { class: "legend states" }, ...samples);

@@ -102,7 +102,7 @@ func TestTheConsoleShowsALiveClusterAndWhoLeadsAfterACrash(t *testing.T) {
 	if !follows.eventually(`document.querySelectorAll("#elections tbody tr").length > before`) {
 		t.Error("another leader is not shown")
 	}
-	if why := ask[string](follows, `document.querySelector("#elections .reason").textContent`); !strings.Contains(why, "no longer heard server") {
+	if why := ask[string](follows, `document.querySelector("#elections .reason").textContent`); !strings.Contains(why, "no longer heard") {
 		t.Errorf("it says that another leads because %q", why)
 	}
 }

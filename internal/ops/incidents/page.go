@@ -13,7 +13,7 @@ import (
 type Page struct {
 	Headline  string    `json:"headline"` // the gravest incident
 	Summary   string    `json:"summary"`  // the totals, unless there is nothing to count
-	Zone      string    `json:"zone"`     // of the times in texts
+	Zone      string    `json:"zone"`     // at the end of the timeline
 	Offset    int       `json:"offset"`   // of that from UTC, in seconds
 	Notes     []string  `json:"notes"`
 	Timeline  *Timeline `json:"timeline"`
@@ -24,6 +24,8 @@ type Page struct {
 // An Entry is an incident on a page.
 type Entry struct {
 	*Incident
+	Zone      string    `json:"zone"`   // of the times in its texts; the page's, unless the clocks have changed since
+	Offset    int       `json:"offset"` // of that from UTC, in seconds
 	Timeline  *Timeline `json:"timeline"`
 	Recording string    `json:"recording,omitempty"` // the role of the one with its steps
 }
@@ -40,7 +42,9 @@ func (h *History) Page(found []*Incident, since, until time.Time) *Page {
 	shown := Gravest(found, entriesMax)
 	for _, i := range shown {
 		around := i.window.grown(max(3*second, i.window.length()/2))
-		p.Incidents = append(p.Incidents, &Entry{Incident: i, Timeline: h.Timeline(time.UnixMilli(around.from), time.UnixMilli(around.to))})
+		entry := &Entry{Incident: i, Timeline: h.Timeline(time.UnixMilli(around.from), time.UnixMilli(around.to))}
+		entry.Zone, entry.Offset = i.Start.Zone()
+		p.Incidents = append(p.Incidents, entry)
 	}
 	// A page that has left out the gravest incident of a group has none of it.
 	p.Groups = slices.DeleteFunc(fold(found), func(g *Group) bool { return !slices.Contains(shown, g.incidents[0]) })
@@ -62,8 +66,8 @@ func (h *History) Page(found []*Incident, since, until time.Time) *Page {
 // it would read as the length of the outage.
 func (h *History) sumUp(p *Page, found []*Incident, window span) {
 	const layout = "Mon 2 Jan 15:04:05"
-	period := fmt.Sprintf("between %s and %s %s",
-		time.UnixMilli(p.Timeline.From).Format(layout), time.UnixMilli(p.Timeline.To).Format(layout), p.Zone)
+	from, to := time.UnixMilli(p.Timeline.From), time.UnixMilli(p.Timeline.To)
+	period := fmt.Sprintf("between %s and %s %s", from.In(time.FixedZone(p.Zone, p.Offset)).Format(layout), to.Format(layout), p.Zone)
 	caveat := ""
 	if ids := h.unrecordedVoters(window); len(ids) > 0 {
 		caveat = fmt.Sprintf(", but the recordings of %s are missing or incomplete", namesOf(ids))

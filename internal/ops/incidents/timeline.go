@@ -10,9 +10,9 @@ import (
 type Timeline struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
-	// Writes and Slowest divide the time into equal parts, and have one value for each part. Writes is in writes per
-	// second.
-	Writes  []float32 `json:"writes"` // a second
+	// Writes and Slowest divide the time into equal parts, and have one value for each part. Writes is in log entries
+	// per second, of which a client's write may take several, such as one that opens its session.
+	Writes  []float32 `json:"writes"`
 	Slowest []int64   `json:"slowest"`
 	Lanes   []Lane    `json:"lanes"`
 	// Unknown is when the writes are not known, because only the leader counts them and its summaries are missing.
