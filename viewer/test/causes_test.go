@@ -44,8 +44,10 @@ const elections = `Promise.all(["model", "causes", "text"].map((name) => import(
 
 func TestAnElectionIsExplainedByItsTimeoutAndTheLostLeader(t *testing.T) {
 	page := open(t, served(t), 800, 600, "light")
-	unseen := []string{"the leader, .* goes down", "the leader, .* steps down", "the leader, .* is paused", "the link from the leader, .* is cut",
-		"the network loses", "times out again", "gets a hint", "starts again"}
+	unseen := []string{
+		"the leader, .* goes down", "the leader, .* steps down", "the leader, .* is paused", "the link from the leader, .* is cut",
+		"the network loses", "times out again", "gets a hint", "starts again",
+	}
 	for seed := range uint64(12) {
 		for _, e := range ask[[]election](page, elections, traceOf(t, seed+1)) {
 			all := strings.Join(e.Causes, "\n")
