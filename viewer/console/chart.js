@@ -31,7 +31,7 @@ function chart(view, field, title, unit) {
 export const charts = (view) =>
 	make(
 		"div", { class: "charts" },
-		chart(view, "rate", "committed entries", "per second"),
+		chart(view, "rate", "committed entries, averaged over about 10 s", "per second"),
 		chart(view, "commit_ms", "commit latency (p99), while this server leads", "ms"),
 		chart(view, "fsync_ms", "fsync latency (p99) of this server", "ms"),
 	);

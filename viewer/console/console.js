@@ -31,7 +31,7 @@ function show(view) {
 	shown = view;
 	const { level, summary } = view.verdict;
 	const seenBy = view.server ? `As seen by server ${view.server} (${view.role}, term ${view.term}) of cluster ${view.cluster}. ` : "";
-	say(level, summary, `${seenBy}Version ${view.version}, core ${view.core}. Times are in the server's zone, ${view.zone}.`, "");
+	say(level, summary, `${seenBy}Version ${view.version}, core ${view.core}. Times are in ${view.zone}.`, "");
 	for (const [id, render] of Object.entries(parts)) {
 		update(byID(id), render(view));
 	}
@@ -54,7 +54,7 @@ function showStale(why) {
  */
 function say(level, text, more, notice) {
 	document.title = `${marks[level]} ${notice || text}`;
-	update(byID("stale"), ...(notice ? [new Text(`${notice} The console is not updating.`)] : []));
+	update(byID("stale"), ...(notice ? [new Text(notice)] : []));
 	byID("cluster").classList.toggle("stale", notice !== "");
 	update(byID("verdict"), make("p", { class: `rule ${level}` }, `${marks[level]} ${level}`), make("h1", {}, text), make("p", { class: "why" }, more));
 }

@@ -33,7 +33,7 @@ export function members(view) {
 			make("td", {}, address),
 		);
 	});
-	return table(["server", "state", "since", "entries behind", "version", "address"], rows);
+	return table(["server", "state", "seen since", "entries behind", "version", "address"], rows);
 }
 
 /**
@@ -63,13 +63,14 @@ export function standing({ snapshot, applied, commit, durable, last }) {
 
 /** @param {View} view */
 export function elections(view) {
-	const rows = view.leaderships.map(({ leader, term, since, leaderless, why }) =>
+	const rows = view.leaderships.map(({ leader, term, since, leaderless, why }, i, { length }) =>
 		make(
 			"tr", { "data-key": String(term) },
 			make("td", {}, dated(since, view)),
 			make("td", {}, `server ${leader}`),
 			make("td", {}, String(term)),
-			make("td", {}, leaderless < 0.001 ? "–" : leaderless.toFixed(leaderless < 10 ? 2 : 0) + " s"),
+			// The first leader ends no interruption, because the server has known none before.
+			make("td", {}, i === length - 1 || leaderless < 0.005 ? "–" : leaderless.toFixed(leaderless < 10 ? 2 : 0) + " s"),
 			make("td", { class: "reason" }, why),
 		));
 	return table(["known since", "leader", "term", "no leader heard for", "reason"], rows);

@@ -51,8 +51,9 @@ func crowded(t *testing.T) string {
 		groups = append(groups, object{"section": section, "entries": []int{i}})
 	}
 	incidents[3]["effect"] = "none"
+	incidents[0]["zone"], incidents[0]["offset"] = "BST", 3600
 	var report viewer.Report
-	report.SetIncidents(object{"offset": 0, "notes": []string{}, "timeline": timeline, "incidents": incidents, "groups": groups})
+	report.SetIncidents(object{"zone": "GMT", "offset": 0, "notes": []string{}, "timeline": timeline, "incidents": incidents, "groups": groups})
 	return saved(t, &report)
 }
 
@@ -61,6 +62,12 @@ func TestOfMarksThatAreCloseOnlyTheGravestHasItsNumber(t *testing.T) {
 	if got := ask[string](page, `document.querySelector('div[data-lane="numbers"]').textContent`); got != "1" {
 		t.Errorf("got the numbers %q, want 1", got)
 	}
+}
+
+func TestAnIncidentFromBeforeAChangeOfTheClocksNamesItsOwnZone(t *testing.T) {
+	page := open(t, crowded(t), 390, 800, "light")
+	page.expect(`[...document.querySelectorAll('.headline, b[data-lane="times"]')].slice(0, 3).map((one) => one.textContent).join("; ")`,
+		"GMT; 1. Thu 01:00:10 BST, noticed; 2. Thu 00:00:10, noticed")
 }
 
 func TestAPlannedRestartIsFoldedUntilItsMarkIsClicked(t *testing.T) {

@@ -238,3 +238,24 @@ func TestAnOperationThatWasRetriedUntilItFailedIsNoSlowDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestThePeriodHasOneZoneAndAnIncidentItsOwnIfTheClocksChangeInBetween(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Skip(err)
+	}
+	defer func(local *time.Location) { time.Local = local }(time.Local)
+	time.Local = berlin
+	var s scene
+	s.interrupted(1, "")
+	for _, one := range s.summaries { // Summer time begins just before the recordings end.
+		one.Zero = time.Date(2027, time.March, 28, 1, 0, 0, 0, time.UTC).UnixMilli() - 14*second
+	}
+	page := s.page()
+	if got, want := page.Summary, "between Sun 28 Mar 02:59:"; !strings.Contains(got, want) || !strings.Contains(got, "CEST") {
+		t.Errorf("got %q, want %q and CEST", got, want)
+	}
+	if got := page.Incidents[0]; got.Zone != "CET" || got.Offset != 3600 {
+		t.Errorf("got the zone %s with the offset %d, want CET and 3600", got.Zone, got.Offset)
+	}
+}
