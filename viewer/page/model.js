@@ -11,7 +11,7 @@ import { emptyLog, endingAt, written } from "./log.js";
 /**
  * @typedef {object} Server One server at one moment. It is never changed.
  * @property {boolean} up
- * @property {string} gone What it is if it is not up: "down", or "unrecorded".
+ * @property {string} gone What it is if it is not up: "down", "wiped" if it has also lost its disk, or "unrecorded".
  * @property {number} pausedUntil Nanoseconds of true time.
  * @property {import("./trace.js").State} state
  * @property {Log} log What the node has.
@@ -297,6 +297,9 @@ function after(server, event) {
 		case "durable":
 			return settled(server, event.write?.number ?? 0);
 		case "fault":
+			if (event.text?.startsWith("loses its disk")) {
+				return { ...unknown, gone: "wiped", state: { ...unknown.state, role: server.state.role } };
+			}
 			return event.until ? { ...server, pausedUntil: event.until } : server;
 	}
 	return server;

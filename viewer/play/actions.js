@@ -1,6 +1,6 @@
 // The menus of servers and messages, which map labels to the simulator's moves.
 
-import { button, make } from "./element.js";
+import { membersOf } from "./members.js";
 
 /** @typedef {import("./game.js").Game} Game */
 /** @typedef {(name: string, ...choices: number[]) => void} Act */
@@ -71,11 +71,12 @@ export function onServer(game, row, time, server, act) {
 		{ label: "loses all data", title: "It loses its disk, and its identity with it", act: () => act("wipe", self) },
 	]);
 	groups.set("Clock", Object.entries(rates).map(([label, rate]) => ({ label: `runs ${label}`, title: `Its clock runs ${label}`, act: () => act("skew", self, rate) })));
-	const parts = rolesIn(model.server(leaderOf(game, row) || server, row).state.configuration);
-	const part = parts.get(server) ?? 0;
+	const { voters, learners } = membersOf(model.server(leaderOf(game, row) || server, row).state.configuration);
+	/** @param {number} each */
+	const partOf = (each) => (voters.includes(each) ? 1 : learners.includes(each) ? 2 : 0);
 	groups.set("Member", ["removed", "voter", "learner"].map((label, i) => ({
-		label, pressed: part === i, title: i === 1 ? "The leader is asked to make it a voter: a learner that has caught up can become one" : `The leader is asked to ${i ? "make it a learner" : "remove it"}`,
-		act: () => act("members", ...model.servers.map((each) => (each === server ? i : parts.get(each) ?? 0))),
+		label, pressed: partOf(server) === i, title: i === 1 ? "The leader is asked to make it a voter: a learner that has caught up can become one" : `The leader is asked to ${i ? "make it a learner" : "remove it"}`,
+		act: () => act("members", ...model.servers.map((each) => (each === server ? i : partOf(each)))),
 	})));
 	groups.set("Admin", [
 		{ label: "make leader", key: "l", title: "Transfer leadership to this server", act: () => act("transfer", self) },
@@ -107,61 +108,4 @@ export const onMessage = ({ id }, act, next) => new Map([["", [
 function leaderOf({ model }, row) {
 	const leaders = model.servers.filter((server) => model.server(server, row).up && model.server(server, row).state.role === "leader");
 	return leaders.sort((a, b) => model.server(b, row).state.term - model.server(a, row).state.term)[0] ?? 0;
-}
-
-/**
- * Each server's role in a configuration: 1 for a voter, 2 for a learner.
- *
- * @param {string} configuration Such as "voters 1 2 3 learners 4".
- */
-function rolesIn(configuration) {
-	/** @type {Map<number, number>} */
-	const parts = new Map();
-	let part = 0;
-	for (const word of configuration.split(/\W+/).filter(Boolean)) {
-		if (/^\d+$/.test(word)) {
-			parts.set(Number(word), parts.get(Number(word)) || part);
-		} else {
-			part = ["", "voters", "learners"].indexOf(word); // outgoing voters get no role
-		}
-	}
-	return parts;
-}
-
-/**
- * An action's button, which shows its keyboard shortcut.
- *
- * @param {Action} action
- */
-function buttonOf({ label, title, key, pressed, act }) {
-	const made = button(label, { title, ...(pressed === undefined ? {} : { "aria-pressed": String(pressed) }) }, act);
-	made.append(key ? make("kbd", {}, key) : "");
-	return made;
-}
-
-/**
- * A menu of actions.
- *
- * @param {string} title
- * @param {Map<string, Action[]>} groups
- * @param {() => void} close
- */
-export function menuOf(title, groups, close) {
-	const shut = button("✕", { class: "shut", "aria-label": "Close", title: "Close (Esc)" }, close);
-	const menu = make("div", { class: "menu", role: "dialog", "aria-label": title }, make("h3", {}, title, shut));
-	const more = make("details", {}, make("summary", {}, "More: reads, links, disk, clock, members"));
-	for (const [name, actions] of groups) {
-		const buttons = actions.map(buttonOf);
-		(name ? more : menu).append(make("div", { class: name ? "actions named" : "actions" }, ...(name ? [make("span", {}, name)] : []), make("div", {}, ...buttons)));
-	}
-	menu.append(...(groups.size > 1 ? [more] : []));
-	menu.addEventListener("keydown", (event) => {
-		const action = [...groups.values()].flat().find(({ key }) => key === event.key);
-		if (event.key === "Escape" || action) {
-			event.preventDefault();
-			event.stopPropagation();
-			(action?.act ?? close)();
-		}
-	});
-	return menu;
 }

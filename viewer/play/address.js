@@ -1,16 +1,25 @@
-// A session encoded as a URL fragment. Opening the URL reproduces it, with the same hash.
+// A moment of a session, encoded as a URL fragment. Opening the URL replays the session.
 
 /** @typedef {import("./game.js").Setup} Setup */
+
+/**
+ * @typedef {object} Link
+ * @property {Setup} setup
+ * @property {string} bug
+ * @property {number} [at] The moment to show, in nanoseconds of true time. The default is the end.
+ * @property {string} [hash] The hash that the replay must have.
+ */
 
 /** @type {Setup} */
 export const defaultSetup = { seed: 1, servers: 5, spares: 0, story: "", moves: [], event: 0 };
 
-/**
- * @param {Setup} setup
- * @param {string} bug
- */
-export function addressOf({ seed, servers, spares, story, moves, event }, bug) {
-	const words = new URLSearchParams();
+/** Why a link is refused if its replay would not be the run that was shared. */
+export const differentRun = "it is incomplete, or comes from a release in which this run was different";
+
+/** @param {Required<Link>} link */
+export function addressOf({ setup: { seed, servers, spares, story, moves, event }, bug, at, hash }) {
+	// The hash comes first, so that it exposes a link whose end is cut off.
+	const words = new URLSearchParams({ hash, at: Math.floor(at).toString(36) });
 	if (story) {
 		words.set("story", story);
 	} else {
@@ -30,23 +39,33 @@ export function addressOf({ seed, servers, spares, story, moves, event }, bug) {
 }
 
 /**
+ * Decodes an address. It throws an error if the address can't be that of a whole run.
+ *
  * @param {string} address
- * @returns {{setup: Setup, bug: string}}
+ * @returns {Link}
  */
 export function read(address) {
 	const words = new URLSearchParams(address.replace(/^#/, "").replaceAll("+", "%2B"));
 	/** @param {string | null | undefined} word @param {number} otherwise */
 	const number = (word, otherwise) => (/^\d+$/.test(word ?? "") ? Number(word) : otherwise);
 	const [servers, spares] = (words.get("servers") ?? "").split("+");
-	const moves = (words.get("moves") ?? "").split("_").filter(Boolean).map((text) => {
+	const moves = (words.get("moves")?.split("_") ?? []).map((text) => {
 		const [event, at, name, ...choices] = text.split("-");
 		return { event: number(event, 0), at: parseInt(at, 36) || 0, name, choices: choices.map((choice) => number(choice, 0)) };
 	});
+	const story = words.get("story") ?? "";
+	const event = number(words.get("event"), 0);
+	const hash = words.get("hash") ?? undefined;
+	// A move is an event too. Stories change between releases, so only a hash shows that an event of a story is the same.
+	if (moves.some((move) => move.event >= event) || story && event > 0 && !hash) {
+		throw new Error(differentRun);
+	}
+	const at = parseInt(words.get("at") ?? "", 36);
 	return {
 		setup: {
 			seed: number(words.get("seed"), defaultSetup.seed), servers: number(servers, defaultSetup.servers), spares: number(spares, defaultSetup.spares),
-			story: words.get("story") ?? "", moves, event: number(words.get("event"), 0),
+			story, moves, event,
 		},
-		bug: words.get("bug") ?? "",
+		bug: words.get("bug") ?? "", at: at >= 0 ? at : undefined, hash,
 	};
 }

@@ -151,8 +151,8 @@ export class Game {
 	 * @returns {number} The time that was reached.
 	 */
 	playUntil(from, to) {
-		const next = () => this.captions.find(({ at }) => at > from)?.at ?? Infinity;
-		while (this.story === "is running" && !this.over && this.due < to && next() > to) {
+		const next = () => this.nextCaption(from);
+		while (this.story === "is running" && !this.over && this.due <= to && next() > to) {
 			this.reach(this.due);
 		}
 		this.reach(Math.min(to, next()));
@@ -170,24 +170,53 @@ export class Game {
 	}
 
 	/**
-	 * The setup that reproduces this session up to a time.
+	 * The setup that reproduces this session. A story makes its own moves.
 	 *
-	 * @param {number} time
 	 * @returns {Setup}
 	 */
-	upTo(time) {
-		const { setup, moves } = this;
-		if (time >= this.edge) {
-			return { ...setup, story: this.story && setup.story, moves: this.story ? [] : moves, event: this.events };
-		}
-		const event = this.model.steps[this.rowAt(time)]?.number ?? 0;
-		return { ...setup, story: "", moves: moves.filter((move) => move.event < event), event };
+	soFar() {
+		return { ...this.setup, moves: this.story ? [] : this.moves, event: this.events };
 	}
 
-	/** A time shortly before the first election timeout of a new cluster. */
-	quietUntil() {
+	/**
+	 * A session without a story that is the same as this one up to a time. It takes over the simulator.
+	 *
+	 * @param {number} time
+	 */
+	branchAt(time) {
+		const branch = new Game(this.simulator, { ...this.setup, story: "", moves: this.moves.filter(({ at }) => at <= time), event: 0 });
+		branch.reach(time);
+		return branch;
+	}
+
+	/**
+	 * Prepares a session that was just replayed for showing a time, and returns that time.
+	 *
+	 * @param {number} [time] The default is the last event, or shortly before the first election timeout of a new cluster.
+	 */
+	settleAt(time) {
 		const deadlines = [...this.timers.values()].map(([first]) => first.until).filter(Boolean);
-		return Math.max(0, Math.min(...deadlines) - 150e6);
+		time ??= this.story || this.events > 0 ? this.edge : Math.max(0, Math.min(...deadlines) - 150e6);
+		if (this.story || this.events === 0) {
+			this.reach(time); // Captions are no events, so the replay has stopped short of them.
+		}
+		this.edge = Math.max(this.edge, Math.min(time, this.due));
+		return Math.min(time, this.edge);
+	}
+
+	/** The time of a story's last caption, or Infinity if it has not come yet. */
+	get storyEnd() {
+		return this.story === "is running" ? Infinity : this.captions.at(-1)?.at ?? Infinity;
+	}
+
+	/**
+	 * The violation of an invariant, if it had happened at a time.
+	 *
+	 * @param {number} time
+	 */
+	violationAt(time) {
+		const event = this.model.verdict?.event;
+		return event && event.at <= time ? event : undefined;
 	}
 
 	/** The tape, for `driftless replay`. */
@@ -205,12 +234,21 @@ export class Game {
 	}
 
 	/**
-	 * What the story had said last at a time.
+	 * What the story had said last at a time, unless the session had gone on beyond the story.
 	 *
 	 * @param {number} time
 	 */
 	captionAt(time) {
-		return this.captions.findLast(({ at }) => at <= time)?.text ?? "";
+		return time > this.storyEnd ? undefined : this.captions.findLast(({ at }) => at <= time);
+	}
+
+	/**
+	 * The time of the first caption after a time, or Infinity if none is known yet.
+	 *
+	 * @param {number} time
+	 */
+	nextCaption(time) {
+		return this.captions.find(({ at }) => at > time)?.at ?? Infinity;
 	}
 
 	/**

@@ -1,15 +1,17 @@
 // The playground: a simulated cluster in the page, with controls to inject faults and move through
 // time.
 
-import { menuOf, onMessage, onServer } from "./actions.js";
-import { addressOf, read, defaultSetup } from "./address.js";
-import { coach } from "./coach.js";
+import { onMessage, onServer } from "./actions.js";
+import { addressOf, defaultSetup, differentRun, read } from "./address.js";
+import { captionOf } from "./caption.js";
+import { defaultSpeed, footerOf, listenToKeys, makeChoices, makeTransport, updateChoices } from "./controls.js";
 import { Diagram } from "./diagram.js";
-import { button, byID, copied, make, put } from "./element.js";
+import { byID, make, put } from "./element.js";
 import { Game } from "./game.js";
-import { fetchSimulator, WasmSimulator } from "./simulator.js";
+import { Menu } from "./menu.js";
 import { Overview } from "./overview.js";
 import { Panel } from "./panel.js";
+import { fetchSimulator, WasmSimulator } from "./simulator.js";
 import { Stage } from "./stage.js";
 import { timeOf } from "./text.js";
 
@@ -33,20 +35,18 @@ import { timeOf } from "./text.js";
  * @property {string} [bug] That it is about.
  */
 
-/** Ratios of simulated time to real time. */
-const speeds = [
-	{ rate: 1 / 40, name: "very slow" }, { rate: 1 / 15, name: "slow" }, { rate: 1 / 6, name: "medium" }, { rate: 1, name: "real time" }, { rate: 10, name: "fast" },
-];
-
 /** The interval between redraws of the details, while the session runs. */
 const detailsIntervalMs = 120;
 
 /** How long the reader has for each letter of a caption, in milliseconds. */
 const msPerLetter = 30;
 
-const branched = "You have changed the past, so the run branches here. Press Run to continue. ";
+/** The interval at which the session is saved for a reload. Browsers limit how often a page may change its history. */
+const saveIntervalMs = 500;
 
-class Playground {
+const noNotice = { text: "", wrong: false };
+
+export class Playground {
 	/** @param {Simulator[]} simulators */
 	constructor(simulators) {
 		this.simulators = simulators;
@@ -60,20 +60,25 @@ class Playground {
 		/** What is shown, in nanoseconds of true time. */
 		this.time = 0;
 		this.playing = true;
-		this.speed = speeds[1].rate;
+		this.speed = defaultSpeed;
 		/** For how many milliseconds a story has played since its last caption. */
 		this.unsaid = 0;
-		/** Page times: the last frame, the last redraw of the details, and the end of the pause for a caption. */
+		/** Page times: the last frame, the last redraw of the details, and the last save. */
 		this.then = 0;
 		this.looked = 0;
+		this.saved = 0;
+		/** How many milliseconds are left of the pause for a caption. */
 		this.reading = 0;
-		this.caption = "";
+		/** The address of the run from which the first branch was made; empty if this run is no branch. */
+		this.original = "";
+		/** How many sessions are being opened. */
+		this.opening = 0;
 		/** A progress or error message for the last request. */
-		this.notice = { text: "", wrong: false };
+		this.notice = noNotice;
 		/** What the details show. */
 		this.shown = "";
-		/** Closes the menu that is open. */
-		this.close = () => {};
+		/** @type {Menu | undefined} */
+		this.menu = undefined;
 		this.stage = new Stage({
 			server: (server) => this.openServer(server),
 			message: ({ message }) => this.openMessage(message),
@@ -82,12 +87,28 @@ class Playground {
 				this.act(cut ? "join" : "cut", from - 1, to - 1);
 			},
 		});
-		this.buttons = this.makeTransport();
-		this.makeChoices();
+		this.buttons = makeTransport(this);
+		makeChoices(this);
+		listenToKeys(this);
 		byID("cluster").append(this.stage.element);
 		new ResizeObserver(() => this.stage.resize()).observe(byID("cluster"));
-		document.addEventListener("keydown", (event) => this.press(event));
-		window.addEventListener("popstate", () => this.open(location.hash));
+		document.addEventListener("pointerdown", (event) => {
+			if (!this.menu?.element.contains(/** @type {Node} */ (event.target))) {
+				this.closeMenu();
+			}
+		}, true); // This comes before the stage's listener, which may open the next menu.
+		window.addEventListener("popstate", () => this.restore());
+	}
+
+	/** The story that is being told, if any. */
+	get story() {
+		return this.stories.find(({ name }) => name === this.game?.setup.story);
+	}
+
+	/** The link to the moment that is shown. */
+	get address() {
+		const { game } = this;
+		return game ? addressOf({ setup: game.soFar(), bug: this.bug, at: this.time, hash: game.hash }) : location.hash;
 	}
 
 	/** The row of what is shown. */
@@ -107,45 +128,97 @@ class Playground {
 		return new WasmSimulator(await module);
 	}
 
+	/** Opens the session of the browser's current history entry. */
+	restore() {
+		return this.open(history.state?.address ?? location.hash, history.state?.original ?? "");
+	}
+
 	/**
-	 * Opens the session that an address stands for.
+	 * Opens the moment that an address stands for, and pauses there. An address without a moment runs from the beginning.
 	 *
 	 * @param {string} address
+	 * @param {string} original
 	 */
-	async open(address) {
-		const { setup, bug } = read(address);
-		const before = this.game;
-		await this.begin(setup, bug);
-		if (setup.event > 0 && this.game && this.game !== before) {
-			const what = this.stories.find(({ name }) => name === setup.story)?.title ?? `${setup.servers} servers`;
-			const moves = setup.moves.slice(-5).map(({ name }) => name).join(", ") || "none";
-			this.showNotice(`A saved session: ${what}, paused at ${timeOf(this.time)}. Last moves: ${moves}. Press Run to continue.`, false);
+	async open(address, original = "") {
+		try {
+			const link = read(address);
+			await this.begin(link, original);
+			if (link.setup.event > 0 || link.at !== undefined) {
+				this.showNotice(`A saved session, paused at ${timeOf(this.time)}. Press Run to continue.`, false);
+			} else {
+				this.play();
+			}
+		} catch (error) {
+			if (!this.game) { // Without a session there would be no stories to choose from. Its failure would add nothing.
+				await this.begin({ setup: defaultSetup, bug: "" }, "").catch(() => {});
+			}
+			this.showError(error, this.game && "This link can't be opened, so you see another run: ");
 		}
 	}
 
 	/**
-	 * Begins a session, and shows how far it had come.
+	 * Begins a new session, and has it run.
 	 *
 	 * @param {Setup} setup
 	 * @param {string} bug
 	 */
-	async begin(setup, bug = this.bug) {
-		this.close();
+	async start(setup, bug) {
+		this.keep();
 		try {
-			if (!this.modules.has(bug) && bug) {
-				this.showNotice("The simulator is being built with this bug in it. That takes a while the first time …", false);
-			}
-			const simulator = bug === this.bug && this.game ? this.game.simulator : await this.loadSimulator(bug);
-			this.stories = simulator.ask({ stories: true })[0].stories;
-			const story = this.stories.find(({ name }) => name === setup.story);
-			const game = new Game(simulator, story ? { ...setup, seed: story.seed, servers: story.servers, spares: story.spares } : setup);
-			if (!story && game.events === 0) {
-				game.reach(game.quietUntil());
-			}
-			this.show(game, bug);
+			await this.begin({ setup, bug }, "");
+			this.save();
+			this.play();
 		} catch (error) {
 			this.showError(error);
 		}
+	}
+
+	/** Leaves all branches. */
+	backToOriginal() {
+		this.keep();
+		return this.open(this.original);
+	}
+
+	/**
+	 * Replays a session in a simulator of its own, so that an error leaves the present session as it is.
+	 *
+	 * @param {import("./address.js").Link} link
+	 * @param {string} original
+	 */
+	async begin({ setup, bug, at, hash }, original) {
+		this.closeMenu();
+		if (!this.modules.has(bug) && bug) {
+			this.showNotice("The simulator is being built with this bug in it. That takes a while the first time …", false);
+		}
+		this.opening++;
+		const simulator = await this.loadSimulator(bug).finally(() => this.opening--);
+		this.stories = simulator.ask({ stories: true })[0].stories;
+		const story = this.stories.find(({ name }) => name === setup.story);
+		const game = new Game(simulator, story ? { ...setup, seed: story.seed, servers: story.servers, spares: story.spares } : setup);
+		const time = game.settleAt(at);
+		if (hash !== undefined && hash !== game.hash) {
+			throw new Error(differentRun);
+		}
+		this.original = original;
+		this.show(game, bug, time);
+	}
+
+	/**
+	 * Stores the moment that is shown in the browser's current history entry.
+	 *
+	 * @param {boolean} inURL Whether the address bar shows it too. The browser lists each URL as a visited page.
+	 */
+	save(inURL = true) {
+		const { address, original } = this;
+		if (this.game && !this.opening && (history.state?.address !== address || inURL && location.hash !== address)) {
+			history.replaceState({ address, original }, "", inURL ? address : undefined);
+		}
+	}
+
+	/** Leaves the moment that is shown behind the browser's Back button. */
+	keep() {
+		this.save();
+		history.pushState(null, "", location.hash);
 	}
 
 	/**
@@ -153,14 +226,15 @@ class Playground {
 	 *
 	 * @param {Game} game
 	 * @param {string} bug
+	 * @param {number} time
 	 */
-	show(game, bug) {
+	show(game, bug, time) {
 		this.game = game;
 		this.bug = bug;
-		this.time = game.edge;
+		this.time = time;
 		this.reading = this.unsaid = 0;
-		this.caption = this.shown = "";
-		this.notice.text = "";
+		this.shown = "";
+		this.notice = noNotice;
 		/** @param {number} row */
 		const choose = (row) => this.look(game.model.steps[row].at);
 		this.diagram = new Diagram(game.model, choose);
@@ -169,11 +243,11 @@ class Playground {
 		byID("waiting")?.remove();
 		byID("signs").hidden = false;
 		byID("caption").replaceChildren(); // Its buttons belong to the session before.
-		byID("told").replaceChildren(byID("caption"), this.diagram.element);
+		byID("told").replaceChildren(this.diagram.element);
 		this.buttons.timeline.replaceChildren(this.overview.element);
 		byID("closer").replaceChildren(this.panel.element);
 		this.stage.show(game);
-		this.updateChoices();
+		updateChoices(this, game);
 		this.looked = 0;
 		this.draw(performance.now());
 		document.documentElement.dataset.ready = "true";
@@ -186,98 +260,74 @@ class Playground {
 	 */
 	frame(now) {
 		const { game } = this;
-		if (game && this.playing && now >= this.reading) {
-			// A story hurries more and more through what it has nothing to say about, unless the reader has set a speed.
-			const passed = Math.min(now - this.then, 100);
-			this.unsaid = game.story === "is running" && this.speed === speeds[1].rate ? this.unsaid + passed : 0;
-			this.time = game.playUntil(this.time, this.time + passed * 1e6 * this.speed * Math.min(100, 2 ** (this.unsaid / 600)));
-			if (game.over && this.time >= game.edge) {
-				this.run(false);
-			}
-		}
+		const passed = now - this.then;
 		this.then = now;
+		this.reading -= passed;
+		if (game && this.playing && this.reading <= 0) {
+			this.advance(game, Math.min(passed, 100));
+		}
 		if (game) {
 			this.draw(now);
+		}
+		// A link that was refused stays in the address bar, where the user can repair it.
+		if (now - this.saved > saveIntervalMs && !this.notice.wrong) {
+			this.saved = now;
+			this.save(!this.playing);
 		}
 		requestAnimationFrame((next) => this.frame(next));
 	}
 
+	/**
+	 * Lets the session run for the length of a frame.
+	 *
+	 * @param {Game} game
+	 * @param {number} passedMs
+	 */
+	advance(game, passedMs) {
+		// A story hurries more and more through what it has nothing to say about, unless the reader has set a speed.
+		this.unsaid = game.story === "is running" && this.speed === defaultSpeed ? this.unsaid + passedMs : 0;
+		this.time = game.playUntil(this.time, this.time + Math.max(1, passedMs) * 1e6 * this.speed * Math.min(100, 2 ** (this.unsaid / 600)));
+		this.pauseForCaption();
+		if (this.time === game.storyEnd || game.over && this.time >= game.edge) {
+			this.run(false);
+		}
+	}
+
+	/** Gives the reader time for the caption of this very moment, if there is one. */
+	pauseForCaption() {
+		const caption = this.game?.captionAt(this.time);
+		if (caption?.at === this.time) {
+			this.reading = 600 + caption.text.length * msPerLetter;
+			this.unsaid = this.looked = 0;
+		}
+	}
+
 	/** @param {number} now */
 	draw(now) {
-		const game = /** @type {Game} */ (this.game);
 		this.stage.at(this.time);
-		const caption = game.captionAt(this.time);
-		if (caption !== this.caption) {
-			this.caption = caption;
-			this.unsaid = 0;
-			this.reading = caption && this.playing ? now + 600 + caption.length * msPerLetter : 0;
-			this.looked = 0;
-		}
 		if (!this.playing || now - this.looked > detailsIntervalMs) {
 			this.looked = now;
-			this.details(game);
+			this.details(/** @type {Game} */ (this.game));
 		}
 	}
 
 	/** @param {Game} game */
 	details(game) {
-		const { row } = this;
-		const { verdict } = game.model;
-		const past = this.time < game.edge - 1e6;
-		const state = [row, game.model.events.length, game.hash, past, this.playing, game.story, this.notice.text].join();
-		put(this.buttons.time, new Text(timeOf(this.time)));
+		const { row, time } = this;
+		const caption = game.captionAt(time);
+		const state = [row, game.model.events.length, game.hash, time < game.edge, caption?.at, caption?.at === time, game.story, this.notice.text].join();
+		put(this.buttons.time, new Text(timeOf(time)));
 		if (state === this.shown) {
 			return;
 		}
 		this.shown = state;
+		put(byID("caption"), ...captionOf(this)); // Its height decides how much room the diagram has.
 		this.diagram?.refresh();
 		this.diagram?.select(row);
 		this.overview?.refresh();
 		this.overview?.select(row);
 		this.panel?.show(row);
-		const broken = verdict && verdict.row <= row ? verdict.event : undefined;
-		const story = this.stories.find(({ name }) => name === game.setup.story);
-		const hint = past ? "This is the past: any action starts a new branch of the run." : game.full ? "The session has reached its maximum length. Rewind it, or start a new cluster." : "";
-		put(
-			byID("caption"),
-			...this.noticeElements(),
-			...(broken ? [make("p", { class: "rule broken" }, `Invariant violated: ${broken.rule}`), make("p", { class: "verdict" }, broken.text ?? ""), make("p", { class: "why" }, broken.why ?? "")] : []),
-			...(this.caption && !broken ? [make("p", { class: "says" }, this.caption)] : []),
-			...(game.story === "is over" && !past ? this.again(game) : []),
-			...(game.story.startsWith("waits") ? [make("p", { class: "rule broken" }, `The story ${game.story}.`)] : []),
-			...(hint ? [make("p", { class: "aside" }, hint)] : []),
-			...(story && game.story && !this.caption ? [make("p", { class: "says" }, `${story.title}. ${story.about}.`)] : []),
-			...(!game.story && !broken && !hint ? coach(game, row) : []),
-		);
-		this.footer(game);
-	}
-
-	/**
-	 * Offers to replay a story with the bug that it demonstrates, if any.
-	 *
-	 * @param {Game} game
-	 */
-	again(game) {
-		const story = this.stories.find(({ name }) => name === game.setup.story);
-		const simulator = this.simulators.find(({ name }) => name && name === story?.bug);
-		if (!simulator || this.bug) {
-			return [];
-		}
-		const again = button("Again, with a bug", { class: "again" }, () => this.start({ ...defaultSetup, story: game.setup.story }, simulator.name));
-		return [make("p", {}, again, make("span", { class: "aside" }, ` ${simulator.about}`))];
-	}
-
-	/** @param {Game} game */
-	footer(game) {
-		const { core, seed } = game.model.heading;
-		put(
-			byID("session"),
-			make("span", {}, "core ", make("code", { title: "The fingerprint of the Raft core that runs here, and on servers and boards" }, core)),
-			make("span", {}, "seed ", make("code", {}, String(seed ?? 0))),
-			make("span", {}, "hash ", make("code", { id: "hash", title: "A hash of every event so far" }, game.hash)),
-			make("span", {}, `event ${game.events}`),
-			button("Save tape", { title: "Download a recording that driftless replay repeats exactly" }, () => this.saveTape()),
-		);
+		put(byID("session"), ...footerOf(game, () => this.saveTape()));
 	}
 
 	saveTape() {
@@ -293,42 +343,48 @@ class Playground {
 	 * @param {number} time
 	 */
 	look(time) {
-		this.run(false);
-		this.notice.text = "";
+		this.closeMenu();
 		this.time = Math.max(0, time);
+		this.run(false);
+		this.notice = noNotice;
+	}
+
+	/** Runs a session that has just begun. */
+	play() {
+		this.run(true);
+		this.pauseForCaption();
 	}
 
 	/** @param {boolean} playing */
 	run(playing) {
-		const stops = this.playing && !playing;
 		this.playing = playing;
-		this.notice.text = playing ? "" : this.notice.text;
+		this.notice = playing ? noNotice : this.notice;
 		this.reading = 0;
 		this.buttons.run.textContent = playing ? "Pause" : "Run";
 		this.buttons.run.classList.toggle("running", playing);
-		if (stops) {
-			this.updateURL();
-		}
 	}
 
-	/** Goes to the next thing that happens. */
+	/** Goes to the next thing that happens, or to the next caption. */
 	forth() {
 		const game = this.game;
 		if (!game) {
 			return;
 		}
-		const next = () => game.model.steps[this.row + 1];
-		for (let tries = 0; !next() && !game.over && tries < 50; tries++) {
+		const next = () => Math.min(game.model.steps[this.row + 1]?.at ?? Infinity, game.nextCaption(this.time));
+		for (let tries = 0; next() === Infinity && !game.over && tries < 50; tries++) {
 			game.reach(game.due);
 		}
-		this.look(next()?.at ?? game.edge);
+		this.look(Math.min(next(), game.edge));
 	}
 
-	/** Goes to the last thing that happened before. */
+	/** Goes to the last thing that happened before, or to the last caption. */
 	back() {
-		const { steps } = /** @type {Game} */ (this.game).model;
-		const now = steps[this.row].at;
-		this.look(steps.findLast(({ at }) => at < now)?.at ?? 0);
+		const { game, time } = this;
+		if (game) {
+			/** @param {{at: number}[]} list */
+			const before = (list) => list.findLast(({ at }) => at < time)?.at ?? 0;
+			this.look(Math.max(before(game.model.steps), before(game.captions)));
+		}
 	}
 
 	/** Goes to the end of all that has happened, and of the story, if one is being told. */
@@ -344,52 +400,47 @@ class Playground {
 	}
 
 	/**
-	 * Makes a move. A move in the past starts a new branch of the session.
+	 * Makes a move. A move in the past or in a story starts a new branch of the session.
 	 *
 	 * @param {string} name
 	 * @param {...number} choices
 	 */
 	act(name, ...choices) {
-		let game = this.game;
+		let { game } = this;
 		if (!game) {
 			return;
 		}
-		this.close();
-		this.notice.text = "";
+		this.closeMenu();
+		this.notice = noNotice;
 		try {
-			const branches = this.time < game.edge - 1e6;
-			if (branches) {
-				this.updateURL();
-				game = new Game(game.simulator, game.upTo(this.time));
-				game.reach(this.time);
-				history.pushState(null, "", location.hash);
-				this.show(game, this.bug);
+			const branch = this.time < game.edge ? "You have changed the past" : game.story && "You have taken over from the story";
+			if (branch && !game.violationAt(this.time)) {
+				this.keep();
+				this.original ||= this.address;
+				game = game.branchAt(this.time);
+				this.show(game, this.bug, this.time);
+				this.showNotice(`${branch}, so the run branches here. Press Run to continue.`, false);
 			}
 			game.move(name, choices);
-			this.time = game.edge;
 			this.looked = 0;
-			this.updateURL();
-			if (branches) {
-				this.showNotice(branched, false);
-			}
+			this.save();
 		} catch (error) {
 			this.showError(error);
 		}
 	}
 
-	/** Stores the current session in the URL. */
-	updateURL() {
-		if (this.game) {
-			history.replaceState(null, "", addressOf(this.game.upTo(this.game.edge), this.bug));
-		}
-	}
-
-	/** @param {number} server */
+	/**
+	 * Opens the menu of a server. Any other number closes the menu, so that the next key can't hit the server before.
+	 *
+	 * @param {number} server
+	 */
 	openServer(server) {
-		const { game } = this;
-		if (game) {
-			const menu = menuOf(`Server ${server}`, onServer(game, this.row, this.time, server, (name, ...choices) => this.act(name, ...choices)), () => this.close());
-			this.openMenu(menu, this.stage.place(server), server);
+		const { game, stage } = this;
+		this.closeMenu();
+		if (game?.model.servers.includes(server)) {
+			const actions = onServer(game, this.row, this.time, server, (name, ...choices) => this.act(name, ...choices));
+			this.menu = new Menu(`Server ${server}`, actions, stage.inPixels(stage.place(server)), () => this.closeMenu());
+			stage.choose(server);
 		}
 	}
 
@@ -399,6 +450,7 @@ class Playground {
 	 * @param {number} [before] The number of the one that was taken before.
 	 */
 	nextMessage(before = 0) {
+		this.closeMenu();
 		const numbers = this.stage.flights.filter(({ lost }) => !lost).map(({ message }) => message.id).sort((a, b) => a - b);
 		const next = numbers.find((number) => number > before) ?? numbers[0];
 		const flight = this.stage.flights.find(({ message }) => message.id === next);
@@ -409,119 +461,33 @@ class Playground {
 
 	/** @param {import("./trace.js").Message} message */
 	openMessage(message) {
-		const playing = this.playing;
+		const { playing, stage } = this;
+		this.closeMenu();
 		this.run(false);
-		const resume = () => (this.close(), this.run(playing));
-		const act = /** @type {import("./actions.js").Act} */ ((name, ...choices) => (this.act(name, ...choices), resume()));
+		const resume = () => {
+			this.closeMenu();
+			this.run(playing);
+		};
+		const act = /** @type {import("./actions.js").Act} */ ((name, ...choices) => (resume(), this.act(name, ...choices)));
 		const next = () => (resume(), this.nextMessage(message.id));
-		const flight = this.stage.flights.find((each) => each.message.id === message.id);
-		const place = this.stage.between(message.from, message.to, flight?.way ?? 0.5, 37);
-		this.openMenu(menuOf(`${message.kind} from ${message.from} to ${message.to}`, onMessage(message, act, next), resume), place, 0);
+		const flight = stage.flights.find((each) => each.message.id === message.id);
+		const place = stage.inPixels(stage.between(message.from, message.to, flight?.way ?? 0.5, 37));
+		this.menu = new Menu(`${message.kind} from ${message.from} to ${message.to}`, onMessage(message, act, next), place, resume);
+	}
+
+	closeMenu() {
+		this.menu?.remove();
+		this.menu = undefined;
+		this.stage.choose(0);
 	}
 
 	/**
-	 * @param {HTMLElement} menu
-	 * @param {import("./stage.js").Point} place
-	 * @param {number} server That it is about, or 0.
+	 * @param {unknown} error
+	 * @param {string} [introduction]
 	 */
-	openMenu(menu, place, server) {
-		this.close();
-		const home = byID("cluster");
-		home.append(menu);
-		// It opens towards the middle, which is empty. On a small screen the stylesheet puts it below the cluster.
-		const [x, y] = [place.x / this.stage.scale, place.y / this.stage.scale];
-		menu.style.left = Math.max(6, x < home.clientWidth / 2 + 1 ? x + 50 : x - 50 - menu.offsetWidth) + "px";
-		menu.style.top = Math.max(6, Math.min(y - 40, home.clientHeight - menu.offsetHeight - 6)) + "px";
-		this.stage.chosen = server;
-		this.stage.row = -1;
-		const before = /** @type {HTMLElement | null} */ (document.activeElement);
-		/** @type {HTMLElement | null} */ (menu.querySelector(".actions button"))?.focus();
-		/** @param {PointerEvent} event */
-		const outside = (event) => {
-			if (!menu.contains(/** @type {Node} */ (event.target))) {
-				this.close();
-			}
-		};
-		document.addEventListener("pointerdown", outside, true); // but not the one that has opened it
-		this.close = () => {
-			document.removeEventListener("pointerdown", outside, true);
-			this.close = () => {};
-			menu.remove();
-			before?.focus();
-			this.stage.chosen = 0;
-			this.stage.row = -1;
-		};
-	}
-
-	/** Builds the playback controls. */
-	makeTransport() {
-		/** @type {(sign: string, title: string, name: string, act: () => void) => HTMLElement} */
-		const way = (sign, title, name, act) => button(sign, { title, "aria-label": title, class: name }, act);
-		const run = button("Pause", { title: "Run or pause (space)", class: "run running" }, () => this.run(!this.playing));
-		const speed = /** @type {HTMLSelectElement} */ (make("select", { "aria-label": "Speed" }, ...speeds.map(({ rate, name }) => make("option", { value: String(rate) }, name))));
-		speed.value = String(this.speed);
-		speed.addEventListener("change", () => (this.speed = Number(speed.value)));
-		const time = make("output", { class: "time" });
-		const timeline = make("div", { class: "timeline" });
-		byID("transport").replaceChildren(
-			run, way("←", "Step back (←)", "back", () => this.back()), way("→", "Next step (→)", "forth", () => this.forth()),
-			timeline, time, way("⇥", "To the end (End)", "last", () => this.last()), speed,
-		);
-		return { run, time, timeline };
-	}
-
-	/** Builds the selectors for cluster size and bug. */
-	makeChoices() {
-		const servers = make("select", { id: "servers", "aria-label": "Servers" }, ...["3", "4", "5", "7", "3+2", "5+2"].map((each) => make("option", { value: each }, each.includes("+") ? `${each[0]} servers, ${each[2]} spares` : `${each} servers`)));
-		const bug = make("select", { id: "bug", "aria-label": "Bug" }, ...this.simulators.map(({ name, about }) => make("option", { value: name, title: about ?? "" }, name ? `bug: ${name.replaceAll("-", " ")}` : "no bug")));
-		/** @param {HTMLElement} select */
-		const value = (select) => /** @type {HTMLSelectElement} */ (select).value;
-		const fresh = () => {
-			const [count, spares] = value(servers).split("+").map(Number);
-			this.start({ ...defaultSetup, seed: 1 + Math.floor(Math.random() * 1e6), servers: count, spares: spares || 0 }, value(bug));
-		};
-		servers.addEventListener("change", fresh);
-		const anew = button("New cluster", { title: "Start a cluster with a new seed" }, fresh);
-		bug.addEventListener("change", () => this.start({ ...(this.game?.setup ?? defaultSetup), moves: [], event: 0 }, value(bug)));
-		const share = button("Share", { title: "Copy a link to this session" }, async () => {
-			this.updateURL();
-			share.textContent = (await copied(location.href)) ? "Copied" : "Copy it from the address bar";
-			setTimeout(() => (share.textContent = "Share"), 3000);
-		});
-		byID("choices").replaceChildren(servers, anew, ...(this.simulators.length > 1 ? [bug] : []), share);
-	}
-
-	/** Sets the selectors to match the session. */
-	updateChoices() {
-		const { setup } = /** @type {Game} */ (this.game);
-		const all = [{ name: "", title: "Free play", about: "Cause faults yourself" }, ...this.stories];
-		byID("stories").replaceChildren(...all.map(({ name, title, about }) =>
-			button(title, { title: about, "aria-pressed": String(name === setup.story) }, () => this.start({ ...defaultSetup, story: name }, ""))));
-		/** @type {HTMLSelectElement} */ (byID("servers")).value = setup.spares ? `${setup.servers}+${setup.spares}` : String(setup.servers);
-		const bug = /** @type {HTMLSelectElement | null} */ (document.getElementById("bug"));
-		if (bug) {
-			bug.value = this.bug;
-		}
-	}
-
-	/**
-	 * Begins a new session, and has it run.
-	 *
-	 * @param {Setup} setup
-	 * @param {string} [bug]
-	 */
-	async start(setup, bug) {
-		this.updateURL();
-		history.pushState(null, "", location.hash);
-		await this.begin(setup, bug);
-		this.updateURL();
-		this.run(true);
-	}
-
-	/** @param {unknown} error */
-	showError(error) {
+	showError(error, introduction = "") {
 		byID("waiting")?.remove();
-		this.showNotice(error instanceof Error ? error.message : String(error), true);
+		this.showNotice(introduction + (error instanceof Error ? error.message : String(error)), true);
 	}
 
 	/**
@@ -533,38 +499,13 @@ class Playground {
 	showNotice(text, wrong) {
 		this.run(false);
 		this.notice = { text, wrong };
-		byID("caption").replaceChildren(...this.noticeElements()); // there may be no session to draw yet
-	}
-
-	noticeElements() {
-		const { text, wrong } = this.notice;
-		const back = text === branched ? button("Back to the original run", { class: "undo" }, () => history.back()) : "";
-		return text ? [make("p", { class: wrong ? "rule broken" : "says" }, text, back)] : [];
-	}
-
-	/** @param {KeyboardEvent} event */
-	press(event) {
-		const target = /** @type {HTMLElement} */ (event.target);
-		const isTaken = target.closest(".menu") || target.closest("select, input") && event.key.length > 1; // such as arrows
-		if (event.ctrlKey || event.metaKey || event.altKey || isTaken) {
-			return;
-		}
-		/** @type {Record<string, () => void>} */
-		const keys = {
-			" ": () => this.run(!this.playing), ArrowLeft: () => this.back(), ArrowRight: () => this.forth(), End: () => this.last(),
-			Home: () => this.look(0), Escape: () => this.close(), m: () => this.nextMessage(),
-		};
-		const act = keys[event.key] ?? (/^[1-9]$/.test(event.key) && Number(event.key) <= (this.game?.model.heading.servers ?? 0) ? () => this.openServer(Number(event.key)) : undefined);
-		if (act && !(event.key === " " && target.closest("button"))) {
-			event.preventDefault();
-			act();
-		}
+		put(byID("caption"), ...captionOf(this)); // There may be no session to draw yet.
 	}
 }
 
 const playground = new Playground(await (await fetch("simulators.json")).json());
-await playground.open(location.hash);
-playground.run(!playground.notice.text);
+await playground.restore();
+playground.then = performance.now();
 requestAnimationFrame((now) => playground.frame(now));
 performance.mark("ready");
 Object.assign(window, { playground }); // for the console

@@ -3,6 +3,7 @@
 
 import { draw } from "./element.js";
 import { entryAt, lastOf } from "./log.js";
+import { membershipOf } from "./members.js";
 import { termClass } from "./palette.js";
 
 /** @typedef {import("./game.js").Game} Game */
@@ -12,6 +13,7 @@ import { termClass } from "./palette.js";
 const radius = 33; // of a server
 const cell = 17; // of a log
 const axis = 34; // room for the words "term" and "index" beside a log
+const letter = 8.2; // the width of a letter of a server's label, at most
 const reach = 20; // click tolerance around a message
 
 /** @type {Record<string, string>} What is written on messages. */
@@ -55,6 +57,25 @@ export class Stage {
 		this.drawn.clear();
 		this.servers.replaceChildren();
 		this.resize();
+	}
+
+	/**
+	 * Marks the server whose menu is open.
+	 *
+	 * @param {number} server 0 for none.
+	 */
+	choose(server) {
+		this.chosen = server;
+		this.row = -1;
+	}
+
+	/**
+	 * Converts a point of the picture to pixels.
+	 *
+	 * @param {Point} point
+	 */
+	inPixels({ x, y }) {
+		return { x: x / this.scale, y: y / this.scale };
 	}
 
 	/** Fits the picture to its container. */
@@ -176,7 +197,12 @@ export class Stage {
 		const paused = now.up && now.pausedUntil > this.time;
 		const known = this.drawn.get(server) ?? this.addServer(server);
 		const classes = ["machine", now.up ? role : "down", paused && "paused", termClass(term), server === this.chosen && "chosen"];
-		const said = !now.up ? "down" : paused ? "paused" : role === "pre-candidate" ? "pre-vote" : role === "candidate" ? "candidate" : role === "leader" ? "leader" : now.state.configuration.includes(String(server)) ? "" : "not a member";
+		const doing = role === "pre-candidate" ? "pre-vote" : role === "follower" ? "" : role;
+		const said = now.up ? [doing, membershipOf(model, server, this.row), paused && "paused"].filter(Boolean).join(", ")
+			: now.gone === "wiped" ? "down, disk wiped" : "down";
+		// A long label moves inwards, because the edge of the picture would cut it off.
+		const half = said.length * letter / 2;
+		const shift = Math.max(half - x, Math.min(0, this.size.width - half - x));
 		known.group.setAttribute("class", classes.filter(Boolean).join(" "));
 		known.group.setAttribute("transform", `translate(${x} ${y})`);
 		known.group.setAttribute("aria-label", `Server ${server}, ${said || role}, term ${term}, last index ${lastOf(now.log)}, commit index ${now.state.commit}`);
@@ -185,7 +211,7 @@ export class Stage {
 			draw("circle", { r: radius, class: "body" }),
 			draw("text", { class: "number", y: 1 }, String(server)),
 			draw("text", { class: "term", y: 17 }, `term ${term}`),
-			draw("text", { class: "said", y: -radius - 13 }, said),
+			draw("text", { class: "said", x: shift, y: -radius - 13 }, said),
 			...(paused ? [draw("path", { class: "bars", d: "M-3.5-28v7M3.5-28v7" })] : []),
 			this.drawLog(model, now),
 		);
@@ -219,7 +245,7 @@ export class Stage {
 				draw("title", {}, snapshot ? `index ${index}, in a snapshot` : entry ? `index ${index}, term ${entry.term}, ${index <= state.commit ? "committed" : "not committed"}` : `no entry at index ${index}`),
 				draw("rect", { x: 1.5, width: cell - 3, height: cell - 3, rx: 3 }),
 				...(entry ? [draw("text", { x: cell / 2, y: 11 }, String(entry.term || "?"))] : []),
-				...(lastOf(disk) >= index && (entry || snapshot) ? [draw("path", { class: "stored", d: `M3 ${cell + 1}h${cell - 6}` })] : []),
+				...(index <= disk.base || entry && entryAt(disk, index)?.term === entry.term ? [draw("path", { class: "stored", d: `M3 ${cell + 1}h${cell - 6}` })] : []),
 				// Indexes of three digits would run into each other, so only every other one is shown.
 				...(end < 100 || index % 2 === 0 ? [draw("text", { class: "index", x: cell / 2, y: 30 }, String(index))] : []),
 			);
@@ -255,7 +281,18 @@ export class Stage {
 			const box = this.element.getBoundingClientRect();
 			return { x: (event.clientX - box.left) * this.scale, y: (event.clientY - box.top) * this.scale };
 		};
+		const letGo = () => {
+			held = undefined;
+			this.hand.setAttribute("d", "");
+		};
+		// The browser would follow a tap with a click on whatever is under the finger by then.
+		this.element.addEventListener("touchstart", (event) => event.preventDefault(), { passive: false });
+		window.addEventListener("pointercancel", letGo);
 		this.element.addEventListener("pointerdown", (event) => {
+			letGo();
+			if (!event.isPrimary || event.button !== 0) {
+				return; // Two fingers on two servers are no drag between them.
+			}
 			const server = serverOf(event.target);
 			const { x, y } = spot(event);
 			if (server) {
@@ -290,14 +327,11 @@ export class Stage {
 			} else if (!held.far) {
 				this.handlers.server(held.server);
 			}
-			held = undefined;
-			this.hand.setAttribute("d", "");
+			letGo();
 		});
 		this.element.addEventListener("keydown", (event) => {
 			const server = serverOf(event.target);
-			if (server && (event.key === "Enter" || event.key === " ")) {
-				event.preventDefault();
-				event.stopPropagation();
+			if (server && event.key === "Enter") {
 				this.handlers.server(server);
 			}
 		});

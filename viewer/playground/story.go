@@ -15,18 +15,23 @@ import (
 
 // A story is a script that plays a session, with one instruction per line:
 //
-//	say TEXT             what to look at
+//	say TEXT             the page pauses, and shows this caption
 //	until TEXT           time passes until that happens, in the words of trace.Describer
+//	otherwise TEXT       the last caption, if a bug keeps the event of the line above from happening
 //	wait 300             so many milliseconds pass
 //	others {name}        calls all servers but one {a}, {b}, and so on
 //	MOVE [WHAT]...       one of the moves in sim/internal/simulation/interactive.go
+//	# TEXT               a comment
 //
 // A {name} is a variable, bound to a number by its first match.
 //
-// The lines before the first empty line are header fields.
+// The lines before the first empty line are header fields. The last line is a caption.
+//
+// A caption stands beside the picture of its own moment, so it comes after the moves and events that it describes.
 //
 // To add a story, put a file into the directory stories. "go test ./viewer/playground -v" plays and prints all
-// stories, and fails if an awaited event does not occur.
+// stories, and fails if an awaited event does not occur. Each caption also needs a condition in
+// viewer/test/testdata/captions.js.
 type story struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
@@ -48,7 +53,11 @@ type story struct {
 var stories embed.FS
 
 // untilTimeout limits an until instruction, in nanoseconds of true time.
-const untilTimeout = 60_000 * millisecond
+const untilTimeout = 8_000 * millisecond
+
+// captionLength is the time from a caption to the next instruction, in nanoseconds of true time. The page draws all that
+// has happened up to a time, so without this gap it would show the next move, or the next caption, too early.
+const captionLength = 1000
 
 // allStories lists the stories, by their names.
 func allStories() []*story {
@@ -83,7 +92,7 @@ func storyNamed(name string) (*story, error) {
 	}
 	for line := range strings.Lines(body) {
 		line = strings.TrimSpace(line)
-		if line != "" {
+		if line != "" && line[0] != '#' {
 			s.lines = append(s.lines, line)
 		}
 	}
@@ -188,28 +197,40 @@ func (s *story) match(text string) bool {
 
 // step runs the next instruction.
 func (s *story) step(g *game) {
+	verb, rest, _ := strings.Cut(s.lines[0], " ")
+	s.lines = s.lines[1:]
 	switch {
-	case s.awaited != "":
-		s.fault, s.at = fmt.Errorf("timed out waiting until %s", s.expand(s.awaited)), never
-	case len(s.lines) == 0:
-		s.at = never
-	default:
-		verb, rest, _ := strings.Cut(s.lines[0], " ")
-		s.lines = s.lines[1:]
+	case s.awaited == "":
 		s.fault = s.execute(g, verb, rest)
-		if s.fault != nil {
-			s.at = never
-		}
+	case verb == "otherwise":
+		s.say(g, rest)
+		s.lines = nil
+	default:
+		s.fault = fmt.Errorf("timed out waiting until %s", s.expand(s.awaited))
 	}
+	if s.fault != nil {
+		s.say(g, "The cluster has not done what the story expects next.")
+		s.lines = nil
+	}
+	if len(s.lines) == 0 {
+		s.at, s.awaited = never, ""
+	}
+}
+
+// say emits a caption.
+func (s *story) say(g *game, text string) {
+	g.emit(annotation{Kind: "caption", At: s.at, Text: s.expand(text)})
+	s.at += captionLength
 }
 
 // execute runs one instruction.
 func (s *story) execute(g *game, verb, rest string) error {
 	switch verb {
 	case "say":
-		g.emit(annotation{Kind: "caption", At: s.at, Text: s.expand(rest)})
+		s.say(g, rest)
 	case "until":
 		s.await(rest)
+	case "otherwise": // The awaited event has happened.
 	case "wait":
 		milliseconds, err := strconv.ParseUint(rest, 10, 32)
 		s.at, s.recent = s.at+milliseconds*millisecond, nil

@@ -110,7 +110,7 @@ func TestAPlayerCanTakeOverAStoryAndShareIt(t *testing.T) {
 
 func TestASessionContinuesWhenAnotherCannotBeOpened(t *testing.T) {
 	page := open(t, playground(t)+"#seed=2&servers=5", 1280, 800, "light")
-	ask[any](page, `playground.run(false), playground.open("#moves=7-1-sing")`)
+	ask[any](page, `playground.run(false), playground.open("#moves=7-1-sing&event=8")`)
 	if !page.eventually(`document.querySelector("#caption").textContent.includes("sing")`) {
 		t.Error("the page does not say what is wrong with the address")
 	}
@@ -137,7 +137,7 @@ func TestAClickOutlastsARedraw(t *testing.T) {
 	} {
 		// The window is so high that the page does not scroll when its length changes.
 		page := open(t, playground(t)+"#story=5-figure-8", 1280, 1600, "light")
-		ask[any](page, `playground.simulators.push({ name: "commit-counts-old-terms" }), playground.last()`)
+		ask[any](page, `playground.simulators.push({ name: "commit-counts-old-terms" }), playground.last(), playground.forth()`)
 		ask[any](page, `addEventListener("click", (event) => {
 			window.clicked = event.target.closest(%q);
 			event.stopPropagation(); // Otherwise a tape would be left among the downloads.
@@ -154,7 +154,7 @@ func TestAClickOutlastsARedraw(t *testing.T) {
 func TestASessionThatIsOpenedAgainShowsItsDetails(t *testing.T) {
 	page := open(t, playground(t), 1280, 800, "light")
 	for range 2 {
-		ask[any](page, `playground.run(false), playground.open("#seed=2&servers=5")`)
+		ask[any](page, `playground.open("#seed=2&servers=5").then(() => playground.run(false))`)
 	}
 	page.shows("#closer", "Step ")
 }
@@ -201,7 +201,7 @@ const drag = `((from, to) => {
 	const box = playground.stage.element.getBoundingClientRect();
 	const send = (kind, { x, y }) => {
 		const [clientX, clientY] = [box.left + x, box.top + y];
-		document.elementFromPoint(clientX, clientY).dispatchEvent(new PointerEvent(kind, { clientX, clientY, bubbles: true }));
+		document.elementFromPoint(clientX, clientY).dispatchEvent(new PointerEvent(kind, { clientX, clientY, isPrimary: true, bubbles: true }));
 	};
 	send("pointerdown", from);
 	send("pointermove", to);
@@ -236,32 +236,6 @@ func TestThePlaygroundFitsOnATelephone(t *testing.T) {
 		page.picture("playground-400-" + colours)
 		if width := ask[int](page, `document.documentElement.scrollWidth`); width > 400 {
 			t.Errorf("it is %d pixels wide", width)
-		}
-	}
-}
-
-func TestASeededBugBreaksItsRuleInTheStoryThatIsAboutIt(t *testing.T) {
-	needs(t, "chromium")
-	folder, err := written()
-	if err != nil {
-		t.Fatal(err, folder)
-	}
-	for _, bug := range []struct{ name, story, rule string }{
-		{"commit-counts-old-terms", "5-figure-8", "own-term-commit"},
-	} {
-		if code := command(t, "go", "run", "./tools/bugs", "--simulator", bug.name, "-o", filepath.Join(folder, bug.name+".wasm")); code != 0 {
-			t.Fatalf("exit code %d", code)
-		}
-		if code := command(t, "gzip", "-f", filepath.Join(folder, bug.name+".wasm")); code != 0 {
-			t.Fatalf("exit code %d", code)
-		}
-		page := open(t, playground(t), 1280, 800, "light")
-		ask[any](page, `playground.simulators.push({ name: %q, address: %q })`, bug.name, bug.name+".wasm.gz")
-		ask[any](page, `playground.start({ seed: 1, servers: 5, spares: 0, story: %q, moves: [], event: 0 }, %q).then(() => playground.last())`, bug.story, bug.name)
-		page.waitFor(".verdict")
-		page.picture("bug-" + bug.name)
-		if said := ask[string](page, `document.querySelector("#caption").textContent`); !strings.Contains(said, bug.rule) {
-			t.Errorf("%s: the page says %q", bug.name, said)
 		}
 	}
 }

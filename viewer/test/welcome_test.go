@@ -50,14 +50,6 @@ func TestKeysWorkAfterAClickOnAStoryOrTheTimeline(t *testing.T) {
 	}
 }
 
-func TestAnotherFutureIsAnnouncedAndCanBeLeft(t *testing.T) {
-	page := open(t, playground(t)+"#seed=2&servers=5&event=300", 1280, 800, "light")
-	page.shows("#caption", "A saved session")
-	want := ask[string](page, `playground.game.hash`)
-	ask[any](page, `playground.look(playground.time / 2), playground.act("crash", 0), document.querySelector(".undo").click()`)
-	page.shows("#hash", want)
-}
-
 func TestOnSmallScreensTheCaptionIsInSightAndNothingCoversAServer(t *testing.T) {
 	for name, size := range map[string][2]int64{"zoomed": {640, 400}, "phone": {400, 800}} {
 		page := open(t, playground(t)+"#seed=2&servers=7&event=400", size[0], size[1], "light")
