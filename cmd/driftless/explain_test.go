@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestWhateverWasRecordedIsExplained(t *testing.T) {
@@ -36,6 +37,29 @@ func TestWhateverWasRecordedIsExplained(t *testing.T) {
 		page, failure := os.ReadFile(report)
 		if failure != nil || !strings.Contains(string(page), "data-recording") || strings.Contains(string(page), "://") {
 			t.Errorf("%s: %v, or the report has no recording, or asks for something elsewhere", what, failure)
+		}
+	}
+}
+
+func TestATapeWhoseReplayDiffersIsExplainedAsAFailure(t *testing.T) {
+	name := aTape(t, raft.Fingerprint)
+	content, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tape, err := trace.ReadTape(bytes.NewReader(content))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tape.Hash++
+	for rule, want := range map[string]string{"": "differs from the recording", "own-term-commit": "recorded run broke own-term-commit"} {
+		tape.Rule = rule
+		if err := cli.WriteFile(name, tape.Write); err != nil {
+			t.Fatal(err)
+		}
+		code, out, _ := command(t, "explain -o "+name+".html "+name)
+		if code != cli.ExitFailed || !strings.Contains(out, want) || strings.Contains(out, "No invariant") {
+			t.Errorf("got exit code %d and %q, want %d and %q", code, out, cli.ExitFailed, want)
 		}
 	}
 }

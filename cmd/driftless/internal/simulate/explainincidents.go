@@ -94,7 +94,7 @@ func (e *explanation) isShownWhole() bool { return e.replayed > 0 && e.replayed 
 
 func (e *explanation) noteUnreplayed(err error) {
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
-		e.report.Rule, e.report.What = "replay", cmp.Or(e.report.What, err.Error())
+		e.report.Rule, e.report.What = replayRule, cmp.Or(e.report.What, err.Error())
 	}
 	if note := "some steps: " + err.Error(); !slices.Contains(e.report.Missing, note) {
 		e.report.Missing = append(e.report.Missing, note)

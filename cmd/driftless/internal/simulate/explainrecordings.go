@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
+	"github.com/driftless-raft/driftless/viewer"
 )
 
 // explainFiles explains the recordings named on the command line.
@@ -61,7 +64,36 @@ func (e *explanation) explainTape(in io.Reader) error {
 	if t.Core != raft.Fingerprint {
 		e.report.Missing = append(e.report.Missing, "the tape's original result with core "+t.Core+", which recorded it; this report uses core "+raft.Fingerprint)
 	}
-	return e.report.Tape(context.Background(), t)
+	replayed, err := sim.Replay(t, sim.ReplayOptions{})
+	if err != nil {
+		return err
+	}
+	if replayed.Failure != nil || replayed.Hash == t.Hash {
+		return e.report.Tape(context.Background(), t)
+	}
+	// This replay breaks no invariant, but that says nothing about the recorded run, which was another one.
+	what := fmt.Sprintf("The replay differs from the recording: its hash is %016x, and was %016x.", replayed.Hash, t.Hash)
+	if t.Rule != "" {
+		what += fmt.Sprintf(" The recorded run broke %s: %s", t.Rule, t.What)
+	}
+	heading := sim.Heading(t, cli.Version())
+	heading.Title, heading.Replay = "A replay that differs from the recording", e.report.Replay
+	recording := e.report.Record("", heading)
+	_, err = sim.Replay(t, sim.ReplayOptions{Tell: recording.Add})
+	e.addDifference(recording, what)
+	return err
+}
+
+// These describe the invariant that a replay equals its recording.
+const (
+	replayRule = "replay"
+	replayWhy  = "The core, given again what it was given then, must do the same."
+)
+
+// addDifference ends a recording with the verdict that its replay differs.
+func (e *explanation) addDifference(recording *viewer.Recording, what string) {
+	e.report.Rule, e.report.What = replayRule, what
+	recording.Add(&trace.Event{Kind: trace.Verdict, Rule: replayRule, Text: what, Why: replayWhy})
 }
 
 // explainTrace explains a trace.
@@ -96,12 +128,10 @@ func (e *explanation) explainJournals(files []string) error {
 	inputs, err := trace.Merge(files, recording.Add)
 	e.replayed = inputs
 	e.report.Missing = append(e.report.Missing, "incidents, which need the files summary-*")
-	replayed := trace.Check{Rule: "replay", Count: inputs, Why: "The core, given again what it was given then, must do the same."}
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
-		e.report.Rule, e.report.What = replayed.Rule, err.Error()
-		recording.Add(&trace.Event{Kind: trace.Verdict, Rule: e.report.Rule, Text: e.report.What, Why: replayed.Why})
+		e.addDifference(recording, err.Error())
 		err = nil
 	}
-	recording.Add(&trace.Event{Kind: trace.Checked, Checks: []trace.Check{replayed}})
+	recording.Add(&trace.Event{Kind: trace.Checked, Checks: []trace.Check{{Rule: replayRule, Count: inputs, Why: replayWhy}}})
 	return err
 }
