@@ -35,12 +35,19 @@ type peerView struct {
 	portClosed spans
 	diskFailed spans // the server said so before it stopped
 	replaced   spans
-	outages    spans // outages matter because without a leader, nobody records the server's silence.
+	// missedByMajority is when the server was silent to a leader that heard a majority. Only that singles the server out.
+	missedByMajority spans
+	outages          spans // outages matter because without a leader, nobody records the server's silence.
 }
 
 func (h *History) peerViewOf(s *server) *peerView {
+	var missed spans
+	for _, leader := range h.servers {
+		missed = join(0, missed, leader.signs[signKey{recording.Silent, s.id}].within(leader.working...))
+	}
 	return &peerView{
-		server: s, heard: h.heard(s), replaced: h.replacements(s), outages: h.outages,
+		missedByMajority: missed,
+		server:           s, heard: h.heard(s), replaced: h.replacements(s), outages: h.outages,
 		silent: h.seenOf(s, recording.Silent), unanswered: h.seenOf(s, recording.NoAnswer),
 		portClosed: h.seenOf(s, recording.PortClosed), diskFailed: h.seenOf(s, recording.DiskFailed),
 	}
@@ -76,6 +83,9 @@ func (h *History) findRecordedAbsences(s *server, peers *peerView) {
 		down.to = max(down.to, down.from+1) // An empty span would be dropped.
 		s.absent = append(s.absent, down)
 		ended := peers.endingOf(p, down)
+		if p.Ended == "" && ended.cause == Crash && (h.lacksWitness(s, down.from) || peers.wasCutOffAt(p.span().to)) {
+			ended.cause = Unknown // Only a peer that has heard the server can tell a crash from a failed disk.
+		}
 		if isFailedStart(last, down, ended.cause) {
 			last.to = down.to
 			last.failedStarts++
@@ -89,6 +99,20 @@ func (h *History) findRecordedAbsences(s *server, peers *peerView) {
 		h.faults = append(h.faults, last)
 	}
 }
+
+// lacksWitness reports whether the recordings are missing of all peers that may have run when a server ended.
+func (h *History) lacksWitness(s *server, at int64) (lacks bool) {
+	for _, peer := range h.servers {
+		if peer != s && len(peer.recorded.touching(span{at - blur, at + blur})) > 0 {
+			return false
+		}
+		lacks = lacks || len(peer.periods) == 0
+	}
+	return lacks
+}
+
+// wasCutOffAt reports whether a server that still ran at a time had not been heard for a second.
+func (v *peerView) wasCutOffAt(at int64) bool { return v.silent.within(span{at - second, at}).length() == second }
 
 // gapBetweenRuns returns the downtime between two periods. It lasts until the next run has loaded its data.
 //
@@ -157,19 +181,27 @@ func isFailedStart(previous *fault, down span, cause Cause) bool {
 func (h *History) findUnrecordedAbsences(s *server, peers *peerView) {
 	unreached := join(lull, peers.silent, peers.portClosed, peers.unanswered)
 	for _, gone := range unreached.minus(spans{s.recorded.hull()}, s.absent) {
-		if peers.wasJoining(gone) || !peers.wasMissed(gone) {
+		isLate := gone.to < h.whole.to-second && h.isLateToCreation(s, gone.to)
+		if isLate || peers.wasJoining(gone) || !peers.wasMissed(gone) {
 			continue
 		}
 		f := &fault{cause: Unknown, server: s, span: gone, isDown: true}
 		f.evidence = fmt.Sprintf("Server %d was not heard for %s from %s, and there is no recording of it for that time",
 			s.id, lengthOf(gone.length()), timeOfDay(gone.from))
-		if peers.toldOfFailedDisk(gone) {
+		switch {
+		case peers.toldOfFailedDisk(gone):
 			f.cause, f.evidence = DiskError, f.evidence+". It had told the others that its disk had failed"
-		} else if len(peers.portClosed.touching(gone)) > 0 {
-			f.evidence += ". Its port refused connections"
-			if peers.endedAbruptly(gone) {
+		case peers.portClosed.fill(gone):
+			f.cause, f.evidence = PortClosed, f.evidence+". Its port refused connections"
+			// Only its own recording, which breaks off without an ending, tells a crash from a stop. A leader that has not handed
+			// over may have tried to.
+			if distance(gone.from, s.recorded.hull().to) < second {
 				f.cause = Crash
 			}
+		case h.seenOf(s, recording.BadCertificate).fill(gone):
+			continue // It ran, or there would have been no handshake.
+		case !peers.missedByMajority.fill(gone) && len(peers.replaced.touching(gone.grown(lull))) == 0:
+			continue // The fault may as well be that of the servers that did not hear it.
 		}
 		h.faults, s.absent = append(h.faults, f), join(0, s.absent, spans{gone})
 	}
@@ -188,16 +220,6 @@ func (v *peerView) wasJoining(gone span) bool {
 // wasMissed reports whether more than failed dials show an absence: heartbeats were missing, or there was an outage.
 func (v *peerView) wasMissed(gone span) bool {
 	return gone.length() >= 2*blur && (len(v.silent.touching(gone)) > 0 || v.outages.within(gone).length() >= lull)
-}
-
-// endedAbruptly reports whether a server crashed rather than was stopped. A leader that is stopped transfers leadership
-// first, and any server records that it was stopped.
-//
-//	server  --leads--|                  or    =====| with no ending
-//	                 |--outage--|                  |--gone--
-func (v *peerView) endedAbruptly(gone span) bool {
-	leftNoLeader := v.ledUntil(gone.from) && v.outages.fill(span{gone.from, gone.from + 2*blur})
-	return leftNoLeader || distance(gone.from, v.server.recorded.hull().to) < second
 }
 
 func (v *peerView) ledUntil(at int64) bool { return v.server.leads.fill(span{at - blur, at}) }
@@ -256,7 +278,7 @@ func (h *History) findReplacements(s *server) {
 		}
 		f := h.faults[at]
 		f.evidence += ". " + evidence
-		if f.cause == Unknown {
+		if f.cause == Unknown || f.cause == PortClosed {
 			f.cause = Replaced
 		} else if f.name() == Crash {
 			f.detail = Replaced
@@ -267,8 +289,11 @@ func (h *History) findReplacements(s *server) {
 // replacements returns when a server was replaced. It leaves out a server that comes late to the creation of its
 // cluster, and so replaces a member that never ran.
 func (h *History) replacements(s *server) spans {
-	return slices.DeleteFunc(join(lull, h.seenOf(s, recording.Replaced)), func(one span) bool {
-		before := span{h.whole.from, one.from}
-		return before.length() < minute && h.heard(s).within(before).length() < second
-	})
+	return slices.DeleteFunc(join(lull, h.seenOf(s, recording.Replaced)), func(one span) bool { return h.isLateToCreation(s, one.from) })
+}
+
+// isLateToCreation reports whether a time is in the history's first minute, and the server has hardly been heard until then.
+func (h *History) isLateToCreation(s *server, at int64) bool {
+	before := span{h.whole.from, at}
+	return before.length() < minute && h.heard(s).within(before).length() < second
 }

@@ -62,12 +62,14 @@ func timesOfFailures(all []failures) (times spans) {
 //	handovers  --|--------------|--
 //	sign         x..............x    two brief failures, which are both expected
 //	sign         x.......x           the second failure is untold
+//
+// If clients have waited, only an incident excuses an end of the sign, because such failures may last from a server's start to its stop.
 func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures) {
 	type class struct {
 		reason    string
 		hasWaited bool
 	}
-	excuses := map[class]spans{}
+	covered, excuses := map[class]spans{}, map[class]spans{}
 	for _, p := range s.periods {
 		for _, sign := range p.Signs {
 			if sign.Kind != recording.FailedAnswer || slices.Contains(protocol.CallersMistakes, sign.Reason) {
@@ -75,11 +77,16 @@ func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures
 			}
 			c := class{sign.Reason, sign.Worst >= recording.Noticeable.Milliseconds()}
 			if _, has := excuses[c]; !has {
-				excuses[c] = h.excusesAt(s, timesThatTellOf(c.reason, told), c.hasWaited)
+				times := timesThatTellOf(c.reason, told)
+				covered[c], excuses[c] = times.extended(2*blur, lull), h.excusesAt(s, times, c.hasWaited)
 			}
 			during := span{p.zero + sign.From, p.zero + sign.To}
 			rest := spans{during}.within(h.whole).minus(excuses[c].touching(during)).hull()
-			if rest.length() > 0 && (rest.from == during.from || rest.to == during.to) {
+			open := rest
+			if c.hasWaited {
+				open = spans{during}.minus(covered[c].touching(during)).hull()
+			}
+			if rest.length() > 0 && (open.from == during.from || open.to == during.to) {
 				untold = append(untold, failures{rest, s, sign.Reason, uint64(sign.Count)})
 			}
 		}

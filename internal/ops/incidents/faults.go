@@ -26,6 +26,7 @@ const (
 	Overload    Cause = protocol.Overload
 	Unknown     Cause = "unknown"
 
+	PortClosed        Cause = Cause(recording.PortClosed)
 	Replaced          Cause = "replaced"
 	WrongAddress      Cause = "wrong-address"
 	FullQuota         Cause = Cause(recording.FullQuota)
@@ -52,6 +53,7 @@ type fault struct {
 	isDown       bool
 	evidence     string
 	peers        []uint32 // the other ends of the bad links
+	isEitherEnd  bool     // The evidence does not show at which end of those links the fault was.
 }
 
 // name returns the most exact cause.
@@ -144,7 +146,7 @@ func (h *History) findImpairments(s *server) {
 		}
 	}
 	add(Pause, s.paused, func(_ int64, during span) string {
-		return fmt.Sprintf("Server %d did not run for %s from %s", s.id, lengthOf(s.paused.within(during).length()), timeOfDay(during.from))
+		return fmt.Sprintf("Server %d did not run for at least %s, until %s", s.id, lengthOf(s.paused.within(during).length()), timeOfDay(during.to))
 	})
 	add(FullDisk, s.own(recording.FullDisk), func(room int64, during span) string {
 		return fmt.Sprintf("Server %d could reserve no space for %s, and its log had at most %d bytes left", s.id, lengthOf(during.length()), room)

@@ -16,7 +16,8 @@
 //   - Faults explain trouble only if they hit the leader, or leave no healthy majority. They explain an outage only
 //     for as long as they do, and one election more. Otherwise its cause is unknown.
 //   - Trouble is an incident whether or not a fault accounts for it.
-//   - That nothing was recorded proves nothing.
+//   - That nothing was recorded proves nothing. Neither does the moment at which a pause seems to begin.
+//   - A silence has two ends. A server is blamed for it only if a majority has missed that server.
 package incidents
 
 import (
@@ -66,6 +67,7 @@ type server struct {
 	recorded spans
 	lost     spans // it ran, but its summaries are missing
 	paused   spans
+	jumps    spans // its time of day leapt forward, as after a suspension
 	working  spans // it led, ran, and heard a majority
 	leads    spans // it was working, or its followers say that it led
 	absent   spans // it is known to have been down or paused
@@ -136,6 +138,9 @@ func (h *History) collect(files []recording.File) {
 		for _, id := range one.Voters {
 			h.server(id)
 		}
+		if one.Leader != 0 { // A new member's first period has a leader, but no voters yet.
+			h.server(one.Leader)
+		}
 		s := h.server(one.Server)
 		s.periods = append(s.periods, period{Summary: one})
 	}
@@ -157,8 +162,12 @@ func (h *History) server(id uint32) *server {
 
 // index converts the server's periods into sets of spans, such as recorded, paused and signs.
 func (s *server) index() {
+	var jumpedAt int64
 	for i, p := range s.periods {
 		own := p.span()
+		if i > 0 && s.periods[i-1].Run == p.Run && p.Zero-s.periods[i-1].Zero > blur {
+			jumpedAt, s.jumps = own.from, join(0, s.jumps, spans{{own.from - 1, own.from}})
+		}
 		if i > 0 && s.periods[i-1].Run == p.Run {
 			switch gap := (span{s.periods[i-1].span().to, own.from}); {
 			case s.periods[i-1].Number+1 != p.Number:
@@ -180,13 +189,19 @@ func (s *server) index() {
 			if sign.Kind == recording.SlowLink && sign.Worst < 2*blur {
 				key.kind = longLink
 			}
-			s.signs[key] = append(s.signs[key], span{p.zero + sign.From, p.zero + sign.To})
+			// What was under way during a suspension may seem to have lasted all that time.
+			s.signs[key] = append(s.signs[key], span{max(p.zero+sign.From, jumpedAt), p.zero + sign.To})
 		}
 	}
 	for key, set := range s.signs {
 		s.signs[key] = join(0, set)
 		if key.kind == longLink {
 			s.signs[key] = s.signs[key].minus(join(minute, set).atLeast(5 * minute))
+		}
+	}
+	for key, set := range s.signs {
+		if key.kind == recording.PortClosed { // The sign reaches back to the link's first error, which may have been another.
+			s.signs[key] = set.minus(s.signs[signKey{recording.NoAnswer, key.peer}], s.signs[signKey{recording.BadCertificate, key.peer}])
 		}
 	}
 	s.recorded, s.paused = join(0, s.recorded), join(0, s.paused, s.own(recording.Paused))
@@ -270,7 +285,7 @@ func (h *History) leads(leader *server) spans {
 
 // findTrouble finds what clients have noticed.
 func (h *History) findTrouble() {
-	var served, lost, recorded spans
+	var served, lost, recorded, awake spans
 	startsAtBeginning := false
 	for _, s := range h.servers {
 		s.leads = h.leads(s)
@@ -279,6 +294,7 @@ func (h *History) findTrouble() {
 		h.slowReads = join(0, h.slowReads, s.own(recording.SlowReads).within(s.working...))
 		h.refused = join(0, h.refused, s.own(recording.Refused).within(s.working...), s.longTransfers())
 		lost, recorded = join(0, lost, s.lost), join(0, recorded, s.recorded)
+		awake = join(0, awake, s.recorded.minus(s.paused, s.mayHavePaused()))
 		if len(s.periods) > 0 && s.periods[0].span().from <= h.whole.from {
 			startsAtBeginning = s.periods[0].Number == 0
 		}
@@ -292,5 +308,7 @@ func (h *History) findTrouble() {
 			}
 		}
 	}
-	h.outages = spans{expected}.minus(served, lost.minus(recorded)).atLeast(blur)
+	// While the recorded servers were down or paused, a majority of others may have served.
+	unseen := slices.DeleteFunc(spans{h.whole}.minus(awake), func(gap span) bool { return !h.isSeenByMinority(gap) })
+	h.outages = spans{expected}.minus(served, lost.minus(recorded), unseen).atLeast(blur)
 }

@@ -51,6 +51,7 @@ type Fault struct {
 	Cause   Cause    `json:"cause"`            // as that of an incident
 	Detail  Cause    `json:"detail,omitempty"` // a more exact cause
 	Servers []uint32 `json:"servers"`          // that had it
+	Peers   []uint32 `json:"peers,omitempty"`  // if set, the links between these and the servers had it, and either end may be at fault
 }
 
 func (h *History) windowOf(since, until time.Time) span {
@@ -143,6 +144,9 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	}
 	if effect == NoWrites {
 		h.blameOnlyWhatAccounts(i, near)
+		if len(i.faults) == 0 {
+			i.remarks = append(h.silencesDuring(window), i.remarks...)
+		}
 	} else if len(i.faults) == 0 {
 		i.faults = h.overloadDuring(window)
 	}
@@ -152,7 +156,8 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 		if effect != SlowWrites || !f.isSlowness() {
 			continue
 		}
-		if f.from > window.from-lull && len(h.outages.touching(span{f.from, window.to})) == 0 {
+		hasDelayedOthers := h.incidentOf(f).Effect == SlowWrites
+		if (hasDelayedOthers || f.from > window.from-lull) && len(h.outages.touching(span{f.from, window.to})) == 0 {
 			i.window.from = min(i.window.from, f.from)
 		}
 		if f.to < window.to+lull {
@@ -171,18 +176,38 @@ func (h *History) leavesNoMajority(hit []uint32, window span) bool {
 
 func (h *History) votersAt(window span) (voters []uint32) {
 	for _, s := range h.servers {
-		if during := s.during(window.grown(lull)); len(during) > 0 && len(during[0].Voters) > len(voters) {
-			voters = during[0].Voters
+		during := s.during(window.grown(lull))
+		if at := slices.IndexFunc(during, func(p period) bool { return p.Voters != nil }); at >= 0 && len(during[at].Voters) > len(voters) {
+			voters = during[at].Voters
 		}
 	}
 	return voters
 }
 
+// unseenDuring returns the voters that are not known to have run throughout a window.
+func (h *History) unseenDuring(window span) []uint32 {
+	return slices.DeleteFunc(slices.Clone(h.votersAt(window)), func(id uint32) bool {
+		s := h.server(id)
+		return spans{window}.minus(s.recorded.touching(window)).length() < blur && len(s.absent.touching(window)) == 0
+	})
+}
+
+// isSeenByMinority reports whether most voters' recordings are missing for the time around a window.
+func (h *History) isSeenByMinority(window span) bool {
+	witnesses := 0
+	for _, s := range h.servers {
+		if s.recorded.hull().overlaps(window.grown(minute)) {
+			witnesses++
+		}
+	}
+	return 2*witnesses < len(h.votersAt(window))
+}
+
 // overloadDuring returns a fault for each server that was overloaded during a window. Overload is the explanation of
-// last resort, because writes also pile up behind every other fault.
+// last resort, because writes also pile up behind every other fault. So it takes the recordings of a majority to rule those out.
 func (h *History) overloadDuring(window span) (found []*fault) {
 	for _, s := range h.servers {
-		if s.own(recording.Overload).fill(window) {
+		if s.own(recording.Overload).fill(window) && !h.leavesNoMajority(h.unseenDuring(window), window) {
 			evidence := fmt.Sprintf("Up to %s waited at server %d, while no disk, link or state machine held them up",
 				wording.Plural(s.worst(signKey{recording.Overload, 0}, window), "write"), s.id)
 			found = append(found, &fault{cause: Overload, server: s, span: window, evidence: evidence})
@@ -210,7 +235,7 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 		}
 	}
 	for _, f := range h.faults {
-		if f.length() >= second || f.isDown && f.cause != Unknown {
+		if f.length() >= second || f.isDown && (f.cause != Unknown || f.server.recorded.hull().overlaps(f.span)) {
 			i, listed := h.incidentOf(f), told
 			if i.Effect == SlowWrites {
 				listed = toldAsSlow

@@ -69,6 +69,11 @@ func (s *scene) interrupted(times int64, how recording.Ending) {
 	s.saw(2, 1, 0, 5*times+10)
 }
 
+// deserted returns the signs of leader 1 when it hears neither follower.
+func deserted(from, to int64) []recording.Sign {
+	return []recording.Sign{sign(recording.Silent, 2, from, to), sign(recording.Silent, 3, from, to), sign(recording.NoMajority, 0, from, to)}
+}
+
 func refusals(kind recording.Kind, count uint32, from, to int64) recording.Sign {
 	return recording.Sign{Kind: kind, From: from * second, To: to * second, Count: count}
 }
@@ -96,10 +101,13 @@ func (s *scene) text() []byte {
 	return text.Bytes()
 }
 
-var scenes = map[string]struct {
+// A sceneCase is a scene with the starts and texts of its incidents.
+type sceneCase struct {
 	play func(*scene)
 	want string
-}{
+}
+
+var scenes = map[string]sceneCase{
 	"nothing": {play: func(s *scene) { s.steady(nil) }},
 	"a power cut that takes the last summaries": {
 		play: func(s *scene) { s.failover(); s.saw(1, 1, 0, 4); s.starts(1); s.saw(1, 2, 20, 30) },
@@ -116,7 +124,7 @@ var scenes = map[string]struct {
 	"a cut": {
 		play: func(s *scene) {
 			s.failover()
-			s.saw(1, 1, 0, 20, sign(recording.NoMajority, 0, 10, 20))
+			s.saw(1, 1, 0, 20, deserted(10, 20)...)
 			s.saw(1, 2, 20, 30)
 		},
 		want: "10: no writes for 1.0 s. Server 1 was cut off from servers 2 and 3.",
@@ -127,7 +135,7 @@ var scenes = map[string]struct {
 	},
 	"a leader whose port closes": {
 		play: func(s *scene) { s.failover(sign(recording.PortClosed, 1, 10, 20)) },
-		want: "10: no writes for 1.0 s. Server 1 had crashed.",
+		want: "10: no writes for 1.0 s. Server 1 was down, or its peer port was closed.",
 	},
 	"one slow follower, which can't slow writes down": {
 		play: func(s *scene) {
@@ -174,8 +182,8 @@ var scenes = map[string]struct {
 	},
 	"failed answers of a follower that is cut off": {
 		play: func(s *scene) { s.steady(nil, sign(recording.Silent, 1, 5, 9), failed(protocol.NoLeader, 6, 9)) },
-		want: "5: a fault for 4.0 s that did not stop writes. Server 2 was cut off from server 1." +
-			"6: requests were refused for 3.0 s. Server 2 was cut off from server 1.",
+		want: "5: a fault for 4.0 s that did not stop writes. Messages were lost between servers 1 and 2." +
+			"6: requests were refused for 3.0 s. Messages were lost between servers 1 and 2.",
 	},
 	"failed answers that outlast a fault": {
 		play: func(s *scene) { s.steady(nil, sign(recording.SlowDisk, 0, 5, 9), failed(protocol.TimedOut, 6, 20)) },
@@ -227,7 +235,7 @@ var scenes = map[string]struct {
 				s.saw(id, 1, 0, 30)
 			}
 		},
-		want: "5: a fault for 4.0 s that did not stop writes. The network was slow at server 2.",
+		want: "5: a fault for 4.0 s that did not stop writes. The network was slow between servers 1 and 2.",
 	},
 	"invalid requests": {play: func(s *scene) { s.steady(nil, failed(protocol.BadKey, 5, 9)) }},
 	"a full quota": {
@@ -349,14 +357,14 @@ var scenes = map[string]struct {
 	},
 	"a wrong certificate for peers": {
 		play: func(s *scene) { s.steady([]recording.Sign{sign(recording.BadCertificate, 2, 5, 9)}) },
-		want: "5: a fault for 4.0 s that did not stop writes. Server 2 was cut off by a refused certificate.",
+		want: "5: a fault for 4.0 s that did not stop writes. A certificate was refused between servers 1 and 2.",
 	},
 	"a wrong certificate beside a cut": {
 		play: func(s *scene) {
 			refused := sign(recording.BadCertificate, 3, 5, 9)
 			s.steady([]recording.Sign{refused, sign(recording.Silent, 2, 5, 9), sign(recording.NoMajority, 0, 5, 9)}, refused)
 		},
-		want: "5: no writes for 4.0 s. Server 3 was cut off by a refused certificate, and server 1 was cut off from server 2.",
+		want: "5: no writes for 4.0 s. Server 3 was cut off by a refused certificate, and messages were lost between servers 1 and 2.",
 	},
 	"a full disk that fills its link": {
 		play: func(s *scene) {
@@ -388,8 +396,8 @@ var scenes = map[string]struct {
 		play: func(s *scene) {
 			s.steady([]recording.Sign{sign(recording.SlowLink, 2, 4, 9)}, refusals(recording.NotForwarded, 9, 5, 9))
 		},
-		want: "4: a fault for 5.0 s that did not stop writes. The network was slow at server 2." +
-			"5: requests were refused for 4.0 s. The network was slow at server 2.",
+		want: "4: a fault for 5.0 s that did not stop writes. The network was slow between servers 1 and 2." +
+			"5: requests were refused for 4.0 s. The network was slow between servers 1 and 2.",
 	},
 	"a power failure that takes a follower's summaries of the first election": {
 		play: func(s *scene) {
@@ -448,12 +456,17 @@ var scenes = map[string]struct {
 	}},
 }
 
-func TestAnIncidentHasTheCausesThatAccountForIt(t *testing.T) {
-	for name, c := range scenes {
+func (s *scene) incidents() []*Incident {
+	return Read([]recording.File{{Content: s.text()}}).Incidents(time.Time{}, time.Time{})
+}
+
+func checkScenes(t *testing.T, all map[string]sceneCase) {
+	t.Helper()
+	for name, c := range all {
 		var s scene
 		var got strings.Builder
 		c.play(&s)
-		for _, i := range Read([]recording.File{{Content: s.text()}}).Incidents(time.Time{}, time.Time{}) {
+		for _, i := range s.incidents() {
 			fmt.Fprint(&got, (i.Start.UnixMilli()-sceneStart)/second, ": ", i.Text)
 		}
 		if got.String() != c.want {
@@ -461,6 +474,8 @@ func TestAnIncidentHasTheCausesThatAccountForIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIncidentHasTheCausesThatAccountForIt(t *testing.T) { checkScenes(t, scenes) }
 
 func FuzzAnySummariesGiveAPage(f *testing.F) {
 	for _, name := range slices.Sorted(maps.Keys(scenes)) {

@@ -10,7 +10,7 @@ import (
 )
 
 // A link is the round trip from an observer to a peer. It holds the times of trouble that no fault at either end
-// accounts for.
+// accounts for. Only the peer's own recording can rule out a fault of the peer.
 type link struct {
 	observer, peer *server
 	slow, silent   spans
@@ -32,7 +32,8 @@ func linkOf(observer, peer *server) *link {
 			joining = append(joining, p.span())
 		}
 	}
-	excuses := join(0, absent.extended(blur, lull), slowDisks.extended(blur, blur), joining.extended(0, lull))
+	excuses := join(0, observer.mayHavePaused(), peer.mayHavePaused(),
+		absent.extended(blur, lull), slowDisks.extended(blur, blur), joining.extended(0, lull))
 	unexcused := func(kinds ...recording.Kind) (left spans) {
 		for _, kind := range kinds {
 			for _, one := range observer.signs[signKey{kind, peer.id}] {
@@ -47,14 +48,52 @@ func linkOf(observer, peer *server) *link {
 	}
 	// A leader fills the link with the entries that a full disk refuses again and again.
 	narrow := unexcused(recording.NarrowLink).minus(peer.own(recording.FullDisk).extended(lull, 2*lull))
+	silent := slices.DeleteFunc(join(blur, unexcused(recording.Silent)).within(peer.recorded...), func(silence span) bool {
+		return !observer.ranDuring(silence) || !peer.ranDuring(silence)
+	})
 	return &link{
-		observer: observer, peer: peer, slow: join(0, narrow, unexcused(recording.SlowLink, longLink)),
-		silent:     unexcused(recording.Silent, recording.BadCertificate).within(peer.recorded...),
-		unanswered: unexcused(recording.NoAnswer, recording.PortClosed),
+		observer: observer, peer: peer, slow: join(0, narrow, unexcused(recording.SlowLink, longLink)).within(peer.recorded...),
+		silent:     join(0, silent, unexcused(recording.BadCertificate)),
+		unanswered: unexcused(recording.NoAnswer, recording.PortClosed).within(peer.recorded...),
 		misdialled: join(0,
 			unexcused(recording.PortClosed).within(peer.recorded...).atLeast(second),
 			join(lull, unexcused(recording.OneWay)).atLeast(redialMax)),
 	}
+}
+
+// sleepMaxAt returns for how long a server's main loop may have slept. A leader wakes for each heartbeat, but any other server
+// sleeps until its election is due.
+func (s *server) sleepMaxAt(at int64) (longest int64) {
+	for _, p := range s.during(span{at, at}) {
+		timeout := cmp.Or(p.ElectionTimeout, assumedTimeout)
+		if longest = max(longest, timeout/2); p.Leader != s.id {
+			longest = max(longest, 2*timeout)
+		}
+	}
+	return longest
+}
+
+// mayHavePaused returns the uncertain beginnings of a server's pauses. A server learns of a pause only by waking up late, so the
+// pause may have begun at any time while the server slept.
+//
+//	main loop  |-----sleeps-----|due             |wakes
+//	paused                      |----------------|
+//	uncertain  |----------------|
+func (s *server) mayHavePaused() (times spans) {
+	for _, pause := range s.paused {
+		times = append(times, span{pause.from - s.sleepMaxAt(pause.from) - blur, pause.from})
+	}
+	return times
+}
+
+// ranDuring reports whether a server without a recorded pause must have run during a silence. A pause that fits into one sleep
+// leaves no sign, and neither does a suspension that the clocks' alignment has not revealed.
+func (s *server) ranDuring(silence span) bool {
+	if len(s.jumps.touching(silence.grown(blur))) > 0 && len(s.paused.touching(silence.grown(lull))) == 0 {
+		return false
+	}
+	// It takes a running server to end a period, as when it gives up on its leader.
+	return silence.length() > s.sleepMaxAt(silence.from)+blur || len(s.during(span{silence.from + blur, silence.to - blur})) > 1
 }
 
 func (l *link) has(s *server) bool { return l.observer == s || l.peer == s }
@@ -84,11 +123,15 @@ func (h *History) findLinkFaults() {
 	for _, window := range slow {
 		h.blame(SlowLink, window, links)
 	}
-	for _, window := range silent {
+	for _, silence := range silent {
+		window := silence
 		for _, outage := range h.outages.touching(window) { // Without a leader, no silence is recorded.
 			window.to = max(window.to, outage.to)
 		}
-		h.blame(Partition, window, links)
+		// A brief silence may be the onset of slowness, unless all servers ran on and recorded none.
+		if silence.length() >= lull || window.length() >= 2*lull || len(h.unseenDuring(span{silence.to, silence.to + lull})) == 0 {
+			h.blame(Partition, window, links)
+		}
 	}
 }
 
@@ -136,12 +179,15 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 				-ledLonger(secondHalf), ledLonger(span{window.from - blur, window.from + blur}))
 		})
 		f, evidence := &fault{cause: cause, server: worst, span: window, peers: peersOf(worst)}, []string{}
-		// Silence alone shows no slowness: this server may have been cut off just when another became slow.
-		isShown := cause != SlowLink || slices.ContainsFunc(links, func(l *link) bool {
-			return l.has(worst) && len(l.slow.touching(window)) > 0
-		})
+		if cause == SlowLink { // Silence alone shows no slowness: a server may have been cut off just when another became slow.
+			f.peers = slices.DeleteFunc(f.peers, func(id uint32) bool {
+				return !slices.ContainsFunc(links, func(l *link) bool {
+					return l.has(worst) && l.has(h.server(id)) && len(l.slow.touching(window)) > 0
+				})
+			})
+		}
 		links = slices.DeleteFunc(links, func(l *link) bool {
-			if isShown && l.has(worst) && l.shows(cause, window) {
+			if len(f.peers) > 0 && l.has(worst) && l.shows(cause, window) {
 				evidence = append(evidence, l.describe(cause, window))
 			}
 			if cause == Partition && l.has(worst) {
@@ -154,6 +200,8 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 			if f.detail == WrongPeerAddress {
 				f.evidence += fmt.Sprintf(". Server %d was not found at its advertised address for peers", worst.id)
 			}
+			// Only a server that has lost a majority stands out. With fewer bad links, the fault may be at their other ends.
+			f.isEitherEnd = f.detail != WrongPeerAddress && (len(f.peers) < 2 || 2*len(f.peers) < len(h.votersAt(window)))
 			h.faults = append(h.faults, f)
 		}
 	}

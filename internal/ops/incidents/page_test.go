@@ -36,7 +36,7 @@ func TestEachCrashOfALoopIsListedAsACrash(t *testing.T) {
 	for _, entry := range s.page().Incidents {
 		got = append(got, entry.Faults...)
 	}
-	if want := slices.Repeat([]Fault{{Crash, CrashLoop, []uint32{3}}}, 6); !reflect.DeepEqual(got, want) {
+	if want := slices.Repeat([]Fault{{Cause: Crash, Detail: CrashLoop, Servers: []uint32{3}}}, 6); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -40,6 +40,10 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 		"%s was silent for an unknown reason", "%s were silent for an unknown reason",
 		"Read the servers' logs from that time. If a server's recording is missing, add its data directory.",
 	},
+	PortClosed: {
+		"%s was down, or its peer port was closed", "%s were down, or their peer ports were closed",
+		"Start the server, and read in its log why it ended. If it has been running, check peer-advertise and the firewall.",
+	},
 	CrashLoop: {
 		"%s had crashed again and again", "%s had crashed again and again",
 		"This is a crash loop. Look at the end of each run in the server's log, at its memory limit and at its liveness probe.",
@@ -93,6 +97,13 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	Overload:    {one: "%s was overloaded", several: "%s were overloaded"},
 }
 
+// phrasesForLinks describe the faults of links of which neither end can be blamed.
+var phrasesForLinks = map[Cause]string{
+	Partition:       "messages were lost between %s",
+	SlowLink:        "the network was slow between %s",
+	PeerCertificate: "a certificate was refused between %s",
+}
+
 // describe fills in the exported fields.
 func (h *History) describe(i *Incident) {
 	i.Start, i.Seconds = time.UnixMilli(i.window.from), float64(i.window.length())/second
@@ -102,20 +113,19 @@ func (h *History) describe(i *Incident) {
 	var causes []string
 	for _, f := range i.faults {
 		i.Evidence = append(i.Evidence, f.evidence+".")
-		if slices.ContainsFunc(i.Faults, func(told Fault) bool { return told.Cause == f.cause && told.Detail == f.detail }) {
-			continue
+		told, clause := i.tell(f)
+		if !slices.Contains(causes, clause) {
+			i.Faults, causes = append(i.Faults, told), append(causes, clause)
 		}
-		ids := serversOf(slices.DeleteFunc(slices.Clone(i.faults), func(other *fault) bool {
-			return other.cause != f.cause || other.detail != f.detail
-		}))
-		words := phrases[f.name()]
-		if len(ids) > 1 {
-			words.one = words.several
-		} else if f.name() == Partition {
-			words.one += " from " + namesOf(f.peers)
+		advice := []string{cmp.Or(phrases[f.name()].advice, clusterview.AdviceFor(string(f.cause)))}
+		if f.isDown && f.to > h.whole.to-2*blur && (f.name() == Crash || f.cause == Restart) {
+			advice = append(advice, fmt.Sprintf("Start server %d, unless it has come back since the recordings end.", f.server.id))
 		}
-		i.Faults, causes = append(i.Faults, Fault{f.cause, f.detail, ids}), append(causes, fmt.Sprintf(words.one, namesOf(ids)))
-		i.Advice = append(i.Advice, cmp.Or(words.advice, clusterview.AdviceFor(string(f.cause))))
+		for _, line := range advice {
+			if !slices.Contains(i.Advice, line) {
+				i.Advice = append(i.Advice, line)
+			}
+		}
 	}
 	i.Evidence = append(i.Evidence, i.remarks...)
 	if causes == nil {
@@ -128,10 +138,35 @@ func (h *History) describe(i *Incident) {
 	}
 }
 
+// tell returns a fault together with the incident's other faults of the same kind, and as a clause.
+func (i *Incident) tell(f *fault) (_ Fault, clause string) {
+	if f.isEitherEnd {
+		ids := []uint32{f.server.id}
+		ends := namesOf(ids) + " and " + namesOf(f.peers)
+		if len(f.peers) == 1 {
+			ends = namesOf([]uint32{min(ids[0], f.peers[0]), max(ids[0], f.peers[0])})
+		}
+		return Fault{f.cause, f.detail, ids, f.peers}, fmt.Sprintf(phrasesForLinks[f.name()], ends)
+	}
+	ids := serversOf(slices.DeleteFunc(slices.Clone(i.faults), func(other *fault) bool {
+		return other.cause != f.cause || other.detail != f.detail || other.isEitherEnd
+	}))
+	words := phrases[f.name()]
+	if len(ids) > 1 {
+		words.one = words.several
+	}
+	clause = fmt.Sprintf(words.one, namesOf(ids))
+	if len(ids) == 1 && f.name() == Partition {
+		first := slices.IndexFunc(i.faults, func(other *fault) bool { return other.name() == Partition && !other.isEitherEnd })
+		clause += " from " + namesOf(i.faults[first].peers)
+	}
+	return Fault{f.cause, f.detail, ids, nil}, clause
+}
+
 func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 func (h *History) effectOf(i *Incident) string {
-	lasted, slowest, witnesses := lengthOf(i.window.length()), i.slowest, 0
+	lasted, slowest := lengthOf(i.window.length()), i.slowest
 	if i.Ongoing {
 		lasted = "the last " + lasted
 	}
@@ -141,14 +176,11 @@ func (h *History) effectOf(i *Incident) string {
 	}
 	for _, s := range h.servers {
 		slowest = max(slowest, s.worst(slow, i.window))
-		if s.recorded.hull().overlaps(i.window.grown(minute)) {
-			witnesses++
-		}
 	}
 	switch {
 	case i.window.from >= h.whole.to-1:
 		return "the recording ends"
-	case i.Effect == NoWrites && 2*witnesses < len(h.votersAt(i.window)):
+	case i.Effect == NoWrites && h.isSeenByMinority(i.window):
 		return "no leader for " + lasted + ", as far as a minority can tell"
 	case i.Effect == NoWrites && h.isIntermittent(i.window):
 		return "writes stopped again and again for " + lasted
@@ -168,6 +200,8 @@ func (h *History) effectOf(i *Incident) string {
 		return "writes were refused for " + lasted
 	case i.Effect == SlowWrites:
 		return fmt.Sprintf("writes took up to %s for %s", lengthOf(slowest), lasted)
+	case h.outages.fill(i.window):
+		return "a fault for " + lasted + " during an outage"
 	}
 	return "a fault for " + lasted + " that did not stop writes"
 }
@@ -184,6 +218,22 @@ func (h *History) isIntermittent(window span) bool {
 	}
 	outages := h.outages.within(window)
 	return len(join(blur, outages)) > 1 || 5*outages.length() < 4*window.length()
+}
+
+// silencesDuring says who has missed whom, which is all that is known of an outage whose other recordings are missing.
+func (h *History) silencesDuring(window span) (evidence []string) {
+	for _, s := range h.servers {
+		var missed []uint32
+		for _, peer := range h.servers {
+			if len(s.signs[signKey{recording.Silent, peer.id}].touching(window)) > 0 {
+				missed = append(missed, peer.id)
+			}
+		}
+		if missed != nil {
+			evidence = append(evidence, fmt.Sprintf("Server %d did not hear %s.", s.id, namesOf(missed)))
+		}
+	}
+	return evidence
 }
 
 func (h *History) transfersDuring(window span) (evidence []string) {
