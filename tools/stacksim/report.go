@@ -77,14 +77,8 @@ func (r *report) add(finished *run) {
 	for _, injected := range finished.Injections {
 		r.Faults[injected.Kind]++
 	}
-	if d := finished.Diagnosis; d != nil {
-		r.Diagnoses[d.Case+": "+d.Grade]++
-		if r.Diagnoses[result.Denials] += len(d.Denied); len(d.Denied) > 0 {
-			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", finished.plan.Seed, d.Denied, finished.Injections, d.Reported)
-		}
-		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case != result.TwoFaults {
-			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", finished.plan.Seed, d.Grade, finished.Injections, d.Reported)
-		}
+	for _, d := range finished.Diagnoses {
+		r.addDiagnosis(finished, &d)
 	}
 	if finished.repeated {
 		r.Reruns++
@@ -102,6 +96,23 @@ func (r *report) add(finished *run) {
 		r.printJSON(f)
 	} else {
 		fmt.Fprintln(r.out, f.sentence())
+	}
+}
+
+func (r *report) addDiagnosis(finished *run, d *result.Diagnosis) {
+	r.Diagnoses.Add(result.Counts{d.Case + ": " + d.Grade(): 1, result.WrongCauses: len(d.Wrong), result.Denials: len(d.Denied)})
+	if d.Case != result.MissingRecordings {
+		r.Diagnoses[result.MissedCauses] += len(d.Missed)
+	}
+	tell := func(verb string, what []string) {
+		if len(what) > 0 {
+			fmt.Fprintf(os.Stderr, "Seed %d (%s) %s %q: %v gave %q\n", finished.plan.Seed, d.Case, verb, what, finished.Injections, d.Reported)
+		}
+	}
+	tell("wrongly names", d.Wrong)
+	tell("denies", d.Denied)
+	if d.Case == result.NoticedFault {
+		tell("misses", d.Missed)
 	}
 }
 
@@ -210,12 +221,7 @@ func printTable[Number any](out io.Writer, title string, rows map[string]Number)
 
 // isGoodDiagnosis reports whether the results of --diagnose meet the thresholds in README.md, "How a diagnosis is scored".
 func isGoodDiagnosis(c result.Counts) bool {
-	count := func(of, grade string) int { return c[of+": "+grade] }
-	all := func(of string) int {
-		return count(of, result.Right) + count(of, result.Incomplete) + count(of, result.Wrong)
-	}
-	return c[result.Denials] == 0 && count(result.NoFault, result.Wrong) == 0 &&
-		100*count(result.NoticedFault, result.Right) >= 95*all(result.NoticedFault) &&
-		100*count(result.NoticedFault, result.Wrong) <= 2*all(result.NoticedFault) &&
-		100*count(result.TwoFaults, result.Wrong) <= 5*all(result.TwoFaults)
+	noticed := func(grade string) int { return c[result.NoticedFault+": "+grade] }
+	return c[result.WrongCauses] == 0 && c[result.Denials] == 0 &&
+		100*noticed(result.Right) >= 95*(noticed(result.Right)+noticed(result.Incomplete))
 }

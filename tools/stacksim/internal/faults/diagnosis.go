@@ -32,11 +32,15 @@ var causes = map[plan.Kind]incidents.Cause{
 	plan.WrongAddress: incidents.WrongAddress,
 }
 
-// sideEffects maps a kind of fault to the crash or restart that it involves. A diagnosis that names only the
-// side effect is graded as incomplete instead of wrong.
-var sideEffects = map[plan.Kind]incidents.Cause{
-	plan.WipedDisk: incidents.Crash, plan.CrashLoop: incidents.Crash,
-	plan.WrongCertificate: incidents.Restart, plan.WrongPeerAddress: incidents.Restart, plan.WrongAddress: incidents.Restart,
+// sideEffects maps a kind of fault to what else it really does to its server: the process ends, and so its port closes, or its peers
+// can't reach it. A diagnosis that names only a side effect is incomplete instead of wrong.
+var sideEffects = map[plan.Kind][]incidents.Cause{
+	plan.Crash: {incidents.PortClosed}, plan.PowerCut: {incidents.PortClosed}, plan.Restart: {incidents.PortClosed},
+	plan.FullDisk: {incidents.PortClosed}, plan.FailingDisk: {incidents.PortClosed},
+	plan.WipedDisk: {incidents.Crash, incidents.PortClosed}, plan.CrashLoop: {incidents.Crash, incidents.PortClosed},
+	plan.WrongAddress:     {incidents.Restart, incidents.PortClosed},
+	plan.WrongCertificate: {incidents.Restart, incidents.PortClosed, incidents.Partition},
+	plan.WrongPeerAddress: {incidents.Restart, incidents.PortClosed, incidents.Partition},
 }
 
 const (
@@ -85,20 +89,43 @@ func (in *injector) beginDiagnosis() (end func()) {
 		in.AwaitHealth()
 		time.Sleep(max(3*time.Second, 12*time.Second-in.Now()))
 		stop()
-		var files []recording.File
+		var all, some []recording.File
 		for _, m := range in.Members() {
-			directory := datadir.At(environment.Environment{FileSystem: m.Disk.Mount()}, world.Directory)
-			files = append(files, recording.Summaries(directory, time.Time{})...)
+			files := recording.Summaries(datadir.At(environment.Environment{FileSystem: m.Disk.Mount()}, world.Directory), time.Time{})
+			all = append(all, files...)
+			if !slices.Contains(in.Plan.MissingRecordings, m.ID) {
+				some = append(some, files...)
+			}
 		}
-		for _, file := range files {
+		for _, file := range all {
 			in.Logf("diagnosis", "%s", file.Content)
 		}
-		history := incidents.Read(files)
+		history := incidents.Read(all)
 		found := history.Incidents(time.Time{}, time.Time{})
 		_, now, _ := history.Period() // Take the time from the recordings, because the servers' clocks may all be wrong.
-		in.Result.Diagnosis = in.grade(found)
-		in.Result.Diagnosis.Denied = denied(in.noticed, found, now.Add(-in.Now()))
+		whole := in.diagnose(in.caseOfRun(), found)
+		whole.Denied = denied(in.noticed, found, now.Add(-in.Now()))
+		partial := in.diagnose(result.MissingRecordings, incidents.Read(some).Incidents(time.Time{}, time.Time{}))
+		in.Result.Diagnoses = []result.Diagnosis{whole, partial}
 	}
+}
+
+func (in *injector) caseOfRun() string {
+	if len(in.Result.Injections) == 1 && len(in.noticed) > 0 {
+		return result.NoticedFault
+	}
+	return []string{result.NoFault, result.UnnoticedFault, result.TwoFaults}[len(in.Result.Injections)]
+}
+
+// diagnose logs and grades the incidents that were found.
+func (in *injector) diagnose(which string, found []*incidents.Incident) result.Diagnosis {
+	d := grade(in.Result.Injections, found, hostsOf(in.Machines))
+	d.Case = which
+	for _, incident := range found {
+		d.Reported = append(d.Reported, incident.Text)
+		in.Logf("diagnosis", "%s: %v %s %s", which, incident.Start, incident.Text, incident.Evidence)
+	}
+	return d
 }
 
 // denied returns a description of each outage that a client noticed, but during which no reported incident
@@ -117,37 +144,39 @@ func denied(noticed []noticedOutage, found []*incidents.Incident, zero time.Time
 	return all
 }
 
-// grade rates a diagnosis as wrong if it names a cause and server that match no injected fault, and as incomplete if it omits a fault.
-func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
-	injected, named := in.Result.Injections, map[int]bool{}
-	d := &result.Diagnosis{Case: []string{result.NoFault, "one fault, unnoticed", result.TwoFaults}[len(injected)], Grade: result.Right}
-	if len(injected) == 1 && len(in.noticed) > 0 {
-		d.Case = result.NoticedFault
-	}
-	isWrong := len(injected) == 0 && len(found) > 0
+// grade compares incidents with the injected faults. To name a server is wrong unless a fault has hit that server, even if the cause is
+// given as unknown. To name links is wrong unless a fault has hit an end of each. Without any fault, every incident is wrong.
+// The argument hosts has the servers' hosts in the order of their IDs.
+func grade(injected []result.Injection, found []*incidents.Incident, hosts []string) (d result.Diagnosis) {
+	named := map[int]bool{}
 	for _, incident := range found {
-		d.Reported = append(d.Reported, incident.Text)
-		in.Logf("diagnosis", "%v %s %s", incident.Start, incident.Text, incident.Evidence)
+		if len(injected) == 0 && len(incident.Faults) == 0 {
+			d.Wrong = append(d.Wrong, "an incident")
+		}
 		for _, f := range incident.Faults {
+			said := cmp.Or(f.Detail, f.Cause)
 			for _, id := range f.Servers {
-				fits := f.Cause == incidents.Unknown
+				fits := false
 				for n, one := range injected {
-					switch kind, said := plan.Kind(one.Kind), cmp.Or(f.Detail, f.Cause); {
-					case !slices.Contains(one.Hosts, in.Machines[id-1].Host):
+					isSpared := func(id uint32) bool { return !slices.Contains(one.Hosts, hosts[id-1]) }
+					switch kind := plan.Kind(one.Kind); {
+					case isSpared(id) && (f.Peers == nil || slices.ContainsFunc(f.Peers, isSpared)):
 					case said == causes[kind]:
 						fits, named[n] = true, true
-					case said == sideEffects[kind]:
+					case slices.Contains(sideEffects[kind], said) || said == incidents.Unknown:
 						fits = true
 					}
 				}
-				isWrong = isWrong || !fits
+				if !fits {
+					d.Wrong = append(d.Wrong, fmt.Sprintf("%s at server %d", said, id))
+				}
 			}
 		}
 	}
-	if isWrong {
-		d.Grade = result.Wrong
-	} else if len(named) < len(injected) {
-		d.Grade = result.Incomplete
+	for n, one := range injected {
+		if !named[n] {
+			d.Missed = append(d.Missed, one.Kind)
+		}
 	}
 	return d
 }

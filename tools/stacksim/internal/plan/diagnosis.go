@@ -43,8 +43,9 @@ func DrawDiagnosis(seed uint64) Plan {
 	}
 	for number := range OneOf(random, 0, 1, 1, 1, 1, 1, 1, 1, 2, 2) {
 		// Kinds that `driftless explain` reports as one cause share a group, so that the causes are about equally likely.
+		// Pauses have a second group, because they hit one server or several.
 		kinds := OneOf(random,
-			[]Kind{Crash, PowerCut}, []Kind{Restart}, []Kind{Pause, Suspend}, []Kind{CutLinks, OneWayLinks, DeadLinks},
+			[]Kind{Crash, PowerCut}, []Kind{Restart}, []Kind{Pause, Suspend}, []Kind{Pause}, []Kind{CutLinks, OneWayLinks, DeadLinks},
 			[]Kind{SlowLinks}, []Kind{SlowDisk, HungDisk}, []Kind{FullDisk}, []Kind{FailingDisk}, []Kind{SlowStateMachine},
 			[]Kind{Overload}, []Kind{WipedDisk}, []Kind{CrashLoop}, []Kind{FullQuota}, []Kind{ExpiredClient},
 			[]Kind{UnlistedClient}, []Kind{WrongCertificate}, []Kind{WrongPeerAddress}, []Kind{WrongAddress})
@@ -59,7 +60,16 @@ func DrawDiagnosis(seed uint64) Plan {
 		if number > 0 {
 			f.After, f.Target = drawDuration(random, 2000), OneOf(random, Leader, Follower)
 		}
+		if f.Kind == Pause || f.Kind == Suspend {
+			f.Target = OneOf(random, f.Target, f.Target, Followers, Followers, All)
+		}
+		if f.Kind == Suspend && f.Target == All { // No server could tell this from a step of all clocks.
+			f.Kind = Pause
+		}
 		p.Faults = append(p.Faults, f)
+	}
+	for _, n := range random.Perm(p.Cluster.Servers)[:OneOf(random, 1, 1+random.IntN(p.Cluster.Servers-1))] {
+		p.MissingRecordings = append(p.MissingRecordings, uint32(n+1))
 	}
 	p.adaptClusterToFaults()
 	return p
