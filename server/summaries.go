@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/pace"
 	"github.com/driftless-raft/driftless/server/internal/peers"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // summaries record what the other parts of the loop see, so that `driftless explain` can find the cause of an incident
@@ -136,7 +137,7 @@ func (s *summaries) end(cause error) {
 		return
 	}
 	switch disk := s.log.Cause(); {
-	case errors.Is(disk, syscall.ENOSPC):
+	case errors.Is(disk, wal.ErrNoSpace):
 		s.period.Ended = recording.NoSpace
 	case disk != nil, errors.As(cause, new(*fs.PathError)):
 		s.period.Ended = recording.DiskError
