@@ -18,7 +18,7 @@ import { button, draw, make } from "./element.js";
 const rows = {
 	role: {
 		runs: "follower", leaderless: "no leader", leads: "leader", pause: "paused", "slow-machine": "slow machine",
-		restart: "stopped", crash: "crashed", unknown: "silent", replaced: "gone",
+		restart: "stopped", crash: "crashed", "port-closed": "port closed", unknown: "silent", replaced: "gone",
 	},
 	disk: { "slow-disk": "slow", "full-disk": "full", "disk-error": "failed" },
 	links: { "slow-link": "slow", partition: "cut off" },

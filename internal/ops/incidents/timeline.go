@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/recording"
@@ -39,7 +40,7 @@ func (h *History) Timeline(since, until time.Time) *Timeline {
 		t.addWrites(s, h.outages)
 		states := map[string]spans{"runs": s.recorded, "leaderless": s.follows[0], "leads": s.leads}
 		for _, f := range h.faults {
-			if f.server == s && f.overlaps(window) {
+			if (f.server == s || f.isEitherEnd && slices.Contains(f.peers, s.id)) && f.overlaps(window) {
 				states[string(f.cause)] = append(states[string(f.cause)], f.span)
 			}
 		}
