@@ -35,9 +35,10 @@ type peerView struct {
 	portClosed spans
 	diskFailed spans // the server said so before it stopped
 	replaced   spans
+	outages    spans // outages matter because without a leader, nobody records the server's silence.
+
 	// missedByMajority is when the server was silent to a leader that heard a majority. Only that singles the server out.
 	missedByMajority spans
-	outages          spans // outages matter because without a leader, nobody records the server's silence.
 }
 
 func (h *History) peerViewOf(s *server) *peerView {
@@ -46,8 +47,7 @@ func (h *History) peerViewOf(s *server) *peerView {
 		missed = join(0, missed, leader.signs[signKey{recording.Silent, s.id}].within(leader.working...))
 	}
 	return &peerView{
-		missedByMajority: missed,
-		server:           s, heard: h.heard(s), replaced: h.replacements(s), outages: h.outages,
+		server: s, heard: h.heard(s), replaced: h.replacements(s), outages: h.outages, missedByMajority: missed,
 		silent: h.seenOf(s, recording.Silent), unanswered: h.seenOf(s, recording.NoAnswer),
 		portClosed: h.seenOf(s, recording.PortClosed), diskFailed: h.seenOf(s, recording.DiskFailed),
 	}
@@ -112,7 +112,9 @@ func (h *History) lacksWitness(s *server, at int64) (lacks bool) {
 }
 
 // wasCutOffAt reports whether a server that still ran at a time had not been heard for a second.
-func (v *peerView) wasCutOffAt(at int64) bool { return v.silent.within(span{at - second, at}).length() == second }
+func (v *peerView) wasCutOffAt(at int64) bool {
+	return v.silent.within(span{at - second, at}).length() == second
+}
 
 // gapBetweenRuns returns the downtime between two periods. It lasts until the next run has loaded its data.
 //

@@ -130,7 +130,9 @@ func TestAMissingRecordingIsNoEvidence(t *testing.T) {
 			"10: a fault for 5.0 s that did not stop writes. The network was slow between servers 1 and 3.",
 		},
 		"a brief silence that may be the onset of slowness": {witnessed(2, exactly(recording.Silent, 2, 10_000, 11_500)), ""},
-		"writes that may wait for the followers":            {witnessed(1, crowd...), "10: writes took up to 1.0 s for 5.0 s. The cause is unknown."},
+		"writes that may wait for the followers": {
+			witnessed(1, crowd...), "10: writes took up to 1.0 s for 5.0 s. The cause is unknown.",
+		},
 		"writes that wait beside a healthy follower": {
 			witnessed(2, crowd...), "10: writes took up to 1.0 s for 5.0 s. Server 1 was overloaded.",
 		},

@@ -146,7 +146,8 @@ func (h *History) findImpairments(s *server) {
 		}
 	}
 	add(Pause, s.paused, func(_ int64, during span) string {
-		return fmt.Sprintf("Server %d did not run for at least %s, until %s", s.id, lengthOf(s.paused.within(during).length()), timeOfDay(during.to))
+		lasted := lengthOf(s.paused.within(during).length())
+		return fmt.Sprintf("Server %d did not run for at least %s, until %s", s.id, lasted, timeOfDay(during.to))
 	})
 	add(FullDisk, s.own(recording.FullDisk), func(room int64, during span) string {
 		return fmt.Sprintf("Server %d could reserve no space for %s, and its log had at most %d bytes left", s.id, lengthOf(during.length()), room)
