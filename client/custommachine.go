@@ -19,7 +19,7 @@ import (
 //
 // ErrResponseTooLong is not an [*Error], because an Error would say that the command was not applied, or may not have
 // been.
-var ErrResponseTooLong = protocol.ErrResponseTooLong
+var ErrResponseTooLong = errors.New("driftless: the command was applied, but its response is too long")
 
 // Apply sends a command to the cluster's custom state machine, waits until it has been applied, and returns the state
 // machine's response. However often the client has to retry, the command is applied only once. If the servers run the

@@ -22,9 +22,9 @@ import (
 //		// The write may have been applied.
 //	}
 type Error struct {
-	// Reason identifies the error for programs, such as "NO_LEADER" or "QUOTA_EXCEEDED". The reasons are stable across
-	// releases, and are listed in docs/reference/errors.md. If the client has given up retrying, Reason is that of the
-	// last attempt. It is empty if no server has responded to that attempt.
+	// Reason identifies the error for programs, such as [ReasonNoLeader] or [ReasonQuotaExceeded]. The reasons are
+	// stable across releases. If the client has given up retrying, Reason is that of the last attempt. It is empty
+	// if no server has responded to that attempt.
 	Reason string
 	// Message explains the error to people. Its wording may change between releases.
 	Message string

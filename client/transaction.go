@@ -101,7 +101,7 @@ func transactRequest(conditions []Condition, changes []Change) (request *api.Tra
 		if c.TTL == Forever {
 			change.TtlMs = -1
 		} else if c.TTL != 0 && (c.TTL < protocol.MinTTL || c.TTL > protocol.MaxTTL) {
-			return nil, invalid(protocol.BadRequest, "a TTL must be from a second to a year, not %v", c.TTL)
+			return nil, badTTL(c.TTL)
 		}
 		request.Changes = append(request.Changes, change)
 	}
@@ -109,6 +109,11 @@ func transactRequest(conditions []Condition, changes []Change) (request *api.Tra
 		err = invalid(protocol.ValueTooLong, "a transaction has at most %d bytes, not %d", protocol.TransactionBytesMax, bytes)
 	}
 	return request, err
+}
+
+func badTTL(ttl time.Duration) error {
+	message := fmt.Sprintf("a TTL must be from a second to a year, not %v", ttl)
+	return &Error{Reason: protocol.BadRequest, code: codes.InvalidArgument, Message: message}
 }
 
 // Renew restarts a key's time to live, and reports whether it did so. A renewal does not change the key's revision, and

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/probe"
@@ -40,7 +42,7 @@ import (
 // before you read the local state.
 //
 // An error is a [*server.Error], whose Unknown field says whether the command may have been applied anyway. The only
-// other error is [github.com/driftless-raft/driftless/client.ErrResponseTooLong], which means that the command was
+// other error is [client.ErrResponseTooLong], which means that the command was
 // applied.
 func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	begun := time.Now()
@@ -61,7 +63,7 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 		case err == nil:
 			return response, nil
 		case reason == protocol.ResponseTooLong:
-			return nil, protocol.ErrResponseTooLong
+			return nil, client.ErrResponseTooLong
 		case reason == protocol.SessionEnded || reason == protocol.SessionOvertaken:
 			own.Id = 0
 			if !unknown {
@@ -100,10 +102,31 @@ func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte)
 //
 // Barrier works on any server, and retries through elections until ctx is done. An error is a [*server.Error].
 func (s *Service) Barrier(ctx context.Context) error {
+	return s.retryRead(ctx, func() error { return s.requests.ReadMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil) })
+}
+
+// Query runs a read-only query on this server's copy of [Config.Machine], once that copy is as recent as freshness
+// demands, and returns the result. It is served like a client's query, so it needs no mutex, and it goes to [Config.Query]
+// if that is set.
+//
+// Query works on any server, and retries through elections until ctx is done. An error is a [*server.Error].
+func (s *Service) Query(ctx context.Context, query []byte, freshness client.Freshness) ([]byte, error) {
+	request := &api.QueryRequest{Question: bytes.Clone(query)} // The state machine may get it after ctx is done.
+	request.Freshness, request.StalenessMaxMs = freshness.Proto()
+	var result *api.QueryResponse
+	err := s.retryRead(ctx, func() (err error) {
+		result, err = s.requests.Ask(ctx, request, func() {})
+		return err
+	})
+	return result.GetAnswer(), err
+}
+
+// retryRead repeats a read of this server's state machine until it succeeds, or fails for a reason that will not pass.
+func (s *Service) retryRead(ctx context.Context, read func() error) error {
 	begun := time.Now()
 	for {
 		_, changed := s.forwarder.Leader()
-		err := s.requests.ReadMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil)
+		err := read()
 		if err == nil {
 			return nil
 		}

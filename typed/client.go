@@ -24,8 +24,15 @@ func (r RejectionError) Error() string { return string(r) }
 
 func init() { outcome.DeclareType[RejectionError]() }
 
+// A Cluster is the way to the servers that run a [Machine]. It is a [*client.Client], or, in a server's own process, its
+// [*github.com/driftless-raft/driftless/service.Service].
+type Cluster interface {
+	Apply(ctx context.Context, command []byte) ([]byte, error)
+	Query(ctx context.Context, query []byte, freshness client.Freshness) ([]byte, error)
+}
+
 // Apply sends a command to a cluster that runs a [Machine], and returns the response of the state's Apply method. It
-// encodes the command as JSON and calls [client.Client.Apply], which retries until ctx is done and applies the command
+// encodes the command as JSON and calls the Apply method of c, which retries until ctx is done and applies the command
 // only once.
 //
 // The command must have the type that the state's Apply method takes, which the compiler can't check. For example, a
@@ -33,17 +40,17 @@ func init() { outcome.DeclareType[RejectionError]() }
 // servers can have different versions, fields that the response lacks stay zero, and fields that Response lacks are
 // dropped.
 //
-// If the state's Apply method returns an error, Apply returns a [RejectionError]. Errors of the client are returned
+// If the state's Apply method returns an error, Apply returns a [RejectionError]. Errors of c are returned
 // unchanged. A command that JSON would alter is not sent. Any other error means that the command was applied, but its
 // response could not be encoded or decoded.
-func Apply[Response any](ctx context.Context, c *client.Client, command any) (Response, error) {
+func Apply[Response any](ctx context.Context, c Cluster, command any) (Response, error) {
 	return call[Response](command, func(encoded []byte) ([]byte, error) { return c.Apply(ctx, encoded) })
 }
 
 // Query sends a read-only query to a cluster that runs a [Machine], and returns the result of the state's Query method.
-// It encodes the query as JSON and calls [client.Client.Query] with the given consistency mode. The rules for types and
+// It encodes the query as JSON and calls the Query method of c with the given consistency mode. The rules for types and
 // errors are the same as for [Apply].
-func Query[Answer any](ctx context.Context, c *client.Client, question any, freshness client.Freshness) (Answer, error) {
+func Query[Answer any](ctx context.Context, c Cluster, question any, freshness client.Freshness) (Answer, error) {
 	return call[Answer](question, func(encoded []byte) ([]byte, error) { return c.Query(ctx, encoded, freshness) })
 }
 
@@ -76,7 +83,7 @@ func pointerTo(value any) any {
 // command was rejected: the command may have taken effect, and only its result could not be encoded or decoded.
 //
 // [Apply] and [Query] call Decode for you. Call it yourself if you get the bytes in another way, as in a test or from
-// [github.com/driftless-raft/driftless/service.Service.Apply].
+// [github.com/driftless-raft/driftless/server.LeaderTerm.Propose].
 func Decode[Result any](reply []byte) (none Result, err error) {
 	var decoded struct {
 		Result json.RawMessage `json:"result"`

@@ -41,6 +41,13 @@ func ItemOf(from *api.Item, withValue bool) Item {
 	return item
 }
 
+// A Progress is a line of a list or watch which says that everything up to a revision has been sent. Watches and the command
+// line send it only on request, because a simple client takes every line for a key.
+type Progress struct {
+	Revision uint64 `json:"revision"`
+	Progress bool   `json:"progress"` // It is always true.
+}
+
 // An Ending is the last line of an export that could otherwise be misread: an export without keys would look like the
 // output of a command that has failed, and an incomplete export would look complete.
 type Ending struct {

@@ -2,10 +2,7 @@
 // errors, the metadata of requests and errors, the limits of keys and values, and the feature levels.
 package protocol
 
-import (
-	"errors"
-	"time"
-)
+import "time"
 
 // The metadata of requests.
 const (
@@ -103,10 +100,6 @@ const CommandBytesSetting = "command-bytes"
 
 // AccessSetting is the name, among the settings in a status, of the checksum of the access rules in force.
 const AccessSetting = "access"
-
-// ErrResponseTooLong is the error of the same name in package client. It is defined here because package service
-// returns it too.
-var ErrResponseTooLong = errors.New("driftless: the command was applied, but its response is too long")
 
 // RunningInterval is how often a server says that it still works on a query.
 const RunningInterval = time.Second

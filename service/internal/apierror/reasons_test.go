@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -135,5 +136,19 @@ func TestARefusalWhoseMetadataIsNotUTF8KeepsItsCodeAndText(t *testing.T) {
 	refused := status.Convert(New(protocol.NotOperator, "text", "certificate", "\xff"))
 	if refused.Code() != codes.PermissionDenied || refused.Message() != "text" {
 		t.Errorf("got %v", refused)
+	}
+}
+
+func TestTheGoClientHasAConstantForEachReasonThatItCanGet(t *testing.T) {
+	source, err := os.ReadFile("../../../client/reasons.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	onlyOverHTTP := []string{protocol.WrongHost, protocol.WrongMethod, protocol.NotFound, protocol.Mismatch}
+	for _, r := range errorReasons {
+		got := strings.Contains(strings.ToUpper(string(source)), "\tREASON"+strings.ReplaceAll(r.Reason, "_", "")+" ")
+		if want := !slices.Contains(onlyOverHTTP, r.Reason); got != want {
+			t.Errorf("%s: got a constant in client/reasons.go: %v, want %v", r.Reason, got, want)
+		}
 	}
 }

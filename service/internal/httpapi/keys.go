@@ -71,6 +71,13 @@ func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	if err != nil {
 		return nil, err
 	}
+	if r.URL.Query().Has("ttl") {
+		request := &api.TransactRequest{Changes: []*api.Change{{Key: key, Value: value}}, Session: session}
+		if conditional {
+			request.Conditions = []*api.Condition{{Key: key, Revision: expected}}
+		}
+		return g.putWithTTL(ctx, request, r.URL.Query().Get("ttl"))
+	}
 	if !conditional {
 		done, err := forwarding.Serve(ctx, g.forwarder, &api.PutRequest{Key: key, Value: value, Session: session},
 			g.requests.Put, forwarding.Member.Put)
@@ -83,6 +90,21 @@ func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Reques
 			"revision", fmt.Sprint(done.GetRevision()))
 	}
 	return changeResult{Key: key, Revision: done.GetRevision()}, err
+}
+
+// putWithTTL serves a put with ?ttl=, as a transaction of one change, because only transactions carry a TTL. A transaction
+// does not report the revision that has failed its condition.
+func (g *Gateway) putWithTTL(ctx context.Context, request *api.TransactRequest, ttl string) (_ any, err error) {
+	change := request.GetChanges()[0]
+	change.TtlMs, err = kvjson.ParseTTL(ttl)
+	if err != nil {
+		return nil, apierror.New(protocol.BadRequest, "nothing was changed: "+err.Error())
+	}
+	done, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Transact, forwarding.Member.Transact)
+	if err == nil && !done.GetApplied() {
+		err = apierror.New(protocol.Mismatch, fmt.Sprintf("%q does not have revision %d", change.GetKey(), request.GetConditions()[0].GetRevision()))
+	}
+	return changeResult{Key: change.GetKey(), Revision: done.GetRevision()}, err
 }
 
 // parameterInBody matches a form, as curl -d or -F sends it, that has a parameter which restricts a write. A DELETE

@@ -91,3 +91,17 @@ func TestOnlyAStaleReadWithoutALeaderReportsUnappliedEntries(t *testing.T) {
 		}
 	})
 }
+
+func TestAPutTakesATTLWithOrWithoutACondition(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		fixtures.ExpectExchanges(c, c.Follower(), []fixtures.Exchange{
+			{"PUT /v1/keys/a?ttl=1h", "x", 200, `{"key":"a","revision":1}`},
+			{"GET /v1/keys/a", "", 200, `"ttl":"1h0m0s"`},
+			{"PUT /v1/keys/a?ttl=2h&revision=0", "y", 412, protocol.Mismatch},
+			{"PUT /v1/keys/a?ttl=", "y", 400, "must be a second to a year"},
+			{"PUT /v1/keys/a?ttl=30", "y", 400, "must be a second to a year"},
+			{"PUT /v1/keys/a?ttl=forever\nIf-Match: 1", "z", 200, `"revision":2`},
+			{"GET /v1/keys/a", "", 200, `{"key":"a","value":"z","revision":2}`},
+		})
+	})
+}

@@ -23,7 +23,7 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"GET /v1/keys/a?stale&stale=1s":              "stale has several values",
 			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
 			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
-			"PUT /v1/keys/a?match=1":                     "takes only revision, session, sequence, cluster",
+			"PUT /v1/keys/a?match=1":                     "takes only revision, ttl, session, sequence, cluster",
 			"GET /v1/keys/a?revision=1":                  "only the latest revision",
 			"GET /v1/list?key=a":                         "unknown parameter",
 			"GET /v1/list?keys":                          "unknown parameter",

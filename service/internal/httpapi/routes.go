@@ -22,7 +22,7 @@ const keyPath = "/v1/keys/KEY"
 var routes = []route{
 	{http.MethodGet, keyPath, "raw stale lease", "; only the latest revision of a key is kept"},
 	{http.MethodHead, keyPath, "raw stale lease", ""},
-	{http.MethodPut, keyPath, "revision session sequence", "; /v1/transact lets keys expire"},
+	{http.MethodPut, keyPath, "revision ttl session sequence", "; ?ttl=30s lets keys expire"},
 	{http.MethodDelete, keyPath, "session sequence", "; it concerns one key, and a condition needs /v1/transact"},
 	{http.MethodGet, "/v1/keys", "prefix after limit keys stale lease", ""},
 	{http.MethodHead, "/v1/keys", "prefix after limit keys stale lease", ""},
