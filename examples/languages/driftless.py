@@ -1,14 +1,18 @@
 """A Driftless client with failover and idempotent writes. See docs/program/languages.md."""
 
 import base64
+import contextlib
+import copy
 import itertools
 import json
 import logging
 import math
 import secrets
 import ssl
+import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from http.client import HTTPException, HTTPResponse, HTTPSConnection
 from pathlib import Path
 from typing import Any
@@ -47,6 +51,17 @@ def decode(line: bytes, status: int = 200) -> Any:
     return response
 
 
+@dataclass
+class Lock:
+    """A lock that was acquired. Make each write conditional on its fencing token."""
+
+    token: int
+    deadline: float  # The holder must stop working at this time of time.monotonic().
+
+    def held(self) -> bool:
+        return time.monotonic() < self.deadline
+
+
 class Client:
     """A connection to a cluster, for one thread or one watch. It retries a request for `timeout` seconds."""
 
@@ -62,6 +77,7 @@ class Client:
         self.session = 0
         self.sequence = secrets.randbits(50)
         self.cluster: dict[str, str] = {}
+        self.attempt_timeout = 12.0
         self.connection = self._connect()
 
     def get(self, key: str) -> Any:
@@ -80,13 +96,43 @@ class Client:
             except (OSError, HTTPException) as error:
                 self._fail_over(error, since, self.timeout)
 
-    def put(self, key: str, value: bytes, **condition: int) -> int:
+    def put(self, key: str, value: bytes, **parameters: int | str) -> int:
         # Check the size here, because a server would close the connection during the upload, which would be retried.
         if len(value) > 1 << 20:
             raise Refused({"reason": "VALUE_TOO_LONG", "message": f"the value has {len(value)} bytes, over 1 MiB"})
-        return int(self.change("PUT", "/v1/keys/" + quote(key, safe=""), value, **condition)["revision"])
+        return int(self.change("PUT", "/v1/keys/" + quote(key, safe=""), value, **parameters)["revision"])
 
-    def change(self, method: str, path: str, body: bytes = b"", **query: int) -> Any:
+    def transact(self, expect: Mapping[str, int], put: Mapping[str, bytes] = {}, delete: Iterable[str] = ()) -> int:
+        """Make all changes if each key in `expect` has its revision (0: no such key). Otherwise raise Refused."""
+        conditions = [{"key": key, "revision": revision} for key, revision in expect.items()]
+        puts = [{"key": key, "base64": base64.b64encode(value).decode()} for key, value in put.items()]
+        body = {"if": conditions, "then": [*puts, *({"key": key, "delete": True} for key in delete)]}
+        return int(self.change("POST", "/v1/transact", json.dumps(body).encode())["revision"])
+
+    @contextlib.contextmanager
+    def lock(self, key: str, ttl: int = 10) -> Iterator[Lock]:
+        """Wait for a lock, renew it in a thread, and release it at the end of the block. The TTL is in seconds."""
+        renewer = copy.copy(self)
+        renewer.attempt_timeout = ttl / 5  # A frozen server must leave time to renew the lock at another.
+        renewer.connection = renewer._connect()
+        done = threading.Event()
+        with contextlib.closing(renewer):
+            lock = self._acquire(key, ttl)
+            thread = threading.Thread(target=renewer._keep, args=(key, ttl, lock, done))
+            thread.start()
+            try:
+                yield lock
+            finally:
+                done.set()
+                thread.join()
+                lock.deadline = 0
+                with contextlib.suppress(Refused):  # The lock has expired, and may have a new holder.
+                    self.transact({key: lock.token}, delete=[key])
+
+    def close(self) -> None:
+        self.connection.close()
+
+    def change(self, method: str, path: str, body: bytes = b"", **query: int | str) -> Any:
         self.session = self.session or self._call("POST", "/v1/sessions")["session"]
         self.sequence += 1 + secrets.randbits(24)
         return self._call(method, path, body, session=self.session, sequence=self.sequence, **query)
@@ -105,6 +151,32 @@ class Client:
                 raise ConnectionError("the server closed the watch")
             except (OSError, HTTPException) as error:
                 self._fail_over(error, since, timeout)  # The next server continues after the last complete line.
+
+    def _acquire(self, key: str, ttl: int) -> Lock:
+        request = json.dumps({"key": key, "ttl": f"{ttl}s", "wait": "10s"}).encode()
+        while True:
+            try:
+                token = self._call("POST", "/v1/lock", request)["revision"]
+                return Lock(token, self._renew(key, ttl, token))  # The wait may have used up part of the TTL.
+            except Refused as error:
+                if error.reason != "MISMATCH":
+                    raise
+
+    def _renew(self, key: str, ttl: int, token: int) -> float:
+        """Renew a lock, and return its new deadline."""
+        sent = time.monotonic()
+        self._call("POST", "/v1/renew", json.dumps({"key": key, "revision": token}).encode())
+        return sent + ttl * 3 / 5
+
+    def _keep(self, key: str, ttl: int, lock: Lock, done: threading.Event) -> None:
+        try:
+            while not done.wait(lock.deadline - ttl * 2 / 5 - time.monotonic()) and lock.held():
+                self.timeout = lock.deadline - time.monotonic()
+                deadline = self._renew(key, ttl, lock.token)
+                if lock.held():  # A lock that was lost stays lost.
+                    lock.deadline = deadline
+        except (Refused, OSError):
+            lock.deadline = 0
 
     def _call(self, method: str, path: str, body: bytes = b"", **query: object) -> Any:
         since = time.monotonic()
@@ -138,4 +210,4 @@ class Client:
             Path(name).stat()  # Unlike the ssl module, this reports which file is missing.
         tls = ssl.create_default_context(cafile=self.ca)
         tls.load_cert_chain(self.certificate)  # Read it for each connection, because it may have been rotated.
-        return HTTPSConnection(next(self.servers), timeout=12, context=tls)
+        return HTTPSConnection(next(self.servers), timeout=self.attempt_timeout, context=tls)
