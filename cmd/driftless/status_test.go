@@ -57,12 +57,15 @@ func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 	if now := u.status(); len(now.Warnings) > 0 || now.QuotaBytes != 10000 || now.StoredBytes < 7000 {
 		t.Errorf("below 80%%: %+v", now)
 	}
+	u.expect("cluster status --strict", cli.ExitOK, "server 1 leads")
 	u.mustRun("kv put b " + strings.Repeat("x", 1000))
 	clitest.Reissue(t, directory, "peer", 10*time.Minute) // it was valid for an hour before
 	if code, _, said := command(t, "certificates --client admin --valid-for 10m --dir "+directory); code != cli.ExitOK {
 		t.Fatal(said)
 	}
 	u.awaitStatusText("% of its quota", "Server 1: the certificate", "peer.pem expires at", "client.pem expires at")
+	u.expect("cluster status", cli.ExitOK, "% of its quota")
+	u.expect("cluster status --strict", cli.ExitFailed, "% of its quota")
 }
 
 func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {

@@ -20,14 +20,14 @@ import (
 )
 
 type statusCommand struct {
+	Strict        bool `help:"Exit with code 1 if there is any warning, such as a server that does not answer or is far behind."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for all servers; without this flag, the wait also ends 2s after the first response"`
 }
 
 // Help returns the long description for `driftless cluster status --help`.
 func (statusCommand) Help() string {
 	return `The exit code is 0 if the cluster can write, even when a minority of servers is unreachable. It is 1 if there is
-no leader, or if no majority can store writes. To check every server from a script, use --json and compare 'answer'
-with the length of 'servers'.`
+no leader, or if no majority can store writes. To check every server from a script, add --strict.`
 }
 
 // Run prints the cluster's status.
@@ -46,7 +46,7 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 			return err
 		}
 		// The leader of a different cluster does not count as a leader.
-		if !status.CanWrite() || known.Cluster != 0 && target.DoubtAbout(replies) != "" {
+		if !status.CanWrite() || c.Strict && len(status.Warnings) > 0 || known.Cluster != 0 && target.DoubtAbout(replies) != "" {
 			return cli.ExitError(cli.ExitFailed)
 		}
 		return nil

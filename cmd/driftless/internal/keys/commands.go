@@ -68,7 +68,9 @@ type writeResult struct {
 	Key      string `json:"key"`      // the key
 	Done     bool   `json:"done"`     // false if del found no key, or if the revision did not match
 	Revision uint64 `json:"revision"` // the revision of the change, or else of the key; 0 if the key does not exist
-	message  string
+	// the approximate time until the key expires, if the write has kept the key's TTL
+	Remaining string `json:"remaining,omitempty"`
+	message   string
 }
 
 // WriteText writes the result for people.
@@ -86,9 +88,9 @@ func printWrite(s cli.Streams, asJSON bool, c *writeResult) error {
 }
 
 type putCommand struct {
-	Key           string     `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
-	Value         *string    `arg:"" optional:"" help:"Value, up to 1 MiB, or - for standard input (the default). Quote shell variables, or an empty variable counts as omitted."`
-	TTL           timeToLive `placeholder:"TIME" help:"Time to live (TTL), such as 10s, or 'forever' to remove the TTL. Without this flag, a key keeps its current expiry."`
+	Key           string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
+	Value         *string `arg:"" optional:"" help:"Value, up to 1 MiB, or - for standard input (the default). Quote shell variables, or an empty variable counts as omitted."`
+	ttlFlag       `embed:""`
 	connect.Flags `embed:""`
 }
 
@@ -107,21 +109,20 @@ func (p *putCommand) Run(s cli.Streams) error {
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		var revision uint64
 		if p.TTL != 0 {
-			var done client.Outcome
-			done, err = c.Transact(ctx, nil, client.Change{Key: p.Key, Value: value, TTL: time.Duration(p.TTL)})
-			revision = done.Revision
+			revision, err = c.PutWithTTL(ctx, p.Key, value, time.Duration(p.TTL))
 		} else {
 			revision, err = c.Put(ctx, p.Key, value)
 		}
 		if err != nil {
 			return err
 		}
-		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Done: true, Revision: revision, message: fmt.Sprintf("stored at revision %d", revision)})
+		return p.printStored(ctx, s, c, p.JSON, &writeResult{Key: p.Key, Revision: revision})
 	})
 }
 
 type getCommand struct {
 	Key            string `arg:"" help:"Key to read."`
+	PrintRevision  bool   `help:"Print the key's revision instead of its value, for 'kv cas' and 'kv transact'."`
 	freshnessFlags `embed:""`
 	connect.Flags  `embed:""`
 }
@@ -142,26 +143,12 @@ func (g *getCommand) Run(s cli.Streams) error {
 	})
 }
 
-// timeLeftTimeout limits the request for a key's remaining TTL, which delays printing the value.
-const timeLeftTimeout = 2 * time.Second
-
-// timeLeft returns the key's remaining TTL, or 0 if it is not known. The command does not fail in that case, since the
-// value has been read.
-func (g *getCommand) timeLeft(ctx context.Context, c *client.Client) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, timeLeftTimeout)
-	defer cancel()
-	if left, known, err := c.TimeLeft(ctx, g.Key, g.mode()); err == nil && known {
-		return left
-	}
-	return 0
-}
-
 func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, found *client.Item) error {
 	atTerminal := s.WritesToTerminal()
 	var left time.Duration
 	// A script gets no notice of the expiry, because it may capture standard error together with the value.
 	if found.TTL != 0 && (g.JSON || atTerminal) {
-		left = g.timeLeft(ctx, c)
+		left = timeLeft(ctx, c, g.Key, g.mode())
 	}
 	out := bufio.NewWriter(s.Out)
 	if g.JSON {
@@ -169,14 +156,17 @@ func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, 
 		cli.WriteJSON(out, kvjson.Reading{Item: itemOf(found, true).Item, Remaining: remaining})
 		return cli.Flush(out)
 	}
-	if atTerminal {
+	switch {
+	case g.PrintRevision:
+		fmt.Fprintln(out, found.Revision)
+	case atTerminal:
 		fmt.Fprintf(cli.AsText(out), "%s\n", found.Value)
-	} else {
+	default:
 		_, _ = out.Write(found.Value) // Flush returns its error.
 	}
 	err := cli.Flush(out)
 	if err == nil && left > 0 {
-		fmt.Fprintf(s.Err, "driftless: expires in about %v, of %v\n", max(time.Second, left.Round(time.Second)), found.TTL)
+		fmt.Fprintf(s.Err, "driftless: expires in about %v, of %v\n", roughly(left), found.TTL)
 	}
 	return err
 }
@@ -222,6 +212,7 @@ type casCommand struct {
 	Key           string  `arg:"" help:"Key to set."`
 	Expected      uint64  `arg:"" help:"Revision that the key must have, or 0 if the key must not exist."`
 	Value         *string `arg:"" optional:"" help:"New value, or - for standard input (the default)."`
+	ttlFlag       `embed:""`
 	connect.Flags `embed:""`
 }
 
@@ -232,21 +223,26 @@ func (p *casCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
-		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)
+		swapped, revision, err := p.swap(ctx, c, value)
 		if err != nil {
 			return err
 		}
+		result := &writeResult{Key: p.Key, Revision: revision, message: fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)}
+		if swapped {
+			return p.printStored(ctx, s, c, p.JSON, result)
+		}
 		// Pin the context although the command fails, because its output names a revision of this cluster.
-		if !swapped {
-			known.PinCluster(ctx, c)
+		known.PinCluster(ctx, c)
+		if revision == 0 {
+			result.message = fmt.Sprintf("not stored: there is no key %q", p.Key)
 		}
-		message := fmt.Sprintf("stored at revision %d", revision)
-		switch {
-		case !swapped && revision == 0:
-			message = fmt.Sprintf("not stored: there is no key %q", p.Key)
-		case !swapped:
-			message = fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)
-		}
-		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Done: swapped, Revision: revision, message: message})
+		return printWrite(s, p.JSON, result)
 	})
+}
+
+func (p *casCommand) swap(ctx context.Context, c *client.Client, value []byte) (swapped bool, revision uint64, err error) {
+	if p.TTL == 0 {
+		return c.CompareAndSwap(ctx, p.Key, p.Expected, value)
+	}
+	return changeIf(ctx, c, p.Expected, client.Change{Key: p.Key, Value: value, TTL: time.Duration(p.TTL)})
 }

@@ -25,16 +25,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A timeToLive is [client.Change.TTL] as a flag.
-type timeToLive time.Duration
-
-// UnmarshalText implements [encoding.TextUnmarshaler].
-func (t *timeToLive) UnmarshalText(text []byte) error {
-	ms, err := kvjson.ParseTTL(string(text))
-	*t = timeToLive(changeOf(&api.Change{TtlMs: ms}).TTL)
-	return err
-}
-
 func changeOf(c *api.Change) client.Change {
 	change := client.Change{Key: c.GetKey(), Value: c.GetValue(), Delete: c.GetDelete(), TTL: client.Forever}
 	if c.GetTtlMs() >= 0 {
@@ -44,10 +34,11 @@ func changeOf(c *api.Change) client.Change {
 }
 
 type transactCommand struct {
-	If            []string `sep:"none" placeholder:"KEY=REVISION" help:"Require a key to have this revision. Revision 0 requires that the key does not exist."`
-	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Set a key. The key ends at the first equals sign, so use --file for a key that has one."`
-	Del           []string `sep:"none" placeholder:"KEY" help:"Delete a key."`
-	File          string   `placeholder:"FILE" help:"Read more conditions and changes from a JSON file, or - for standard input."`
+	If            []string   `sep:"none" placeholder:"KEY=REVISION" help:"Require a key to have this revision. Revision 0 requires that the key does not exist."`
+	Put           []string   `sep:"none" placeholder:"KEY=VALUE" help:"Set a key. The key ends at the first equals sign, so use --file for a key that has one."`
+	Del           []string   `sep:"none" placeholder:"KEY" help:"Delete a key."`
+	TTL           timeToLive `placeholder:"TIME" help:"Time to live (TTL) of each key that --put sets, such as 10s, or 'forever' to remove its TTL."`
+	File          string     `placeholder:"FILE" help:"Read more conditions and changes from a JSON file, or - for standard input."`
 	connect.Flags `embed:""`
 }
 
@@ -117,7 +108,11 @@ func (t *transactCommand) parse(s cli.Streams) (conditions []client.Condition, c
 		if err != nil {
 			return nil, nil, err
 		}
+		change.TTL = time.Duration(t.TTL)
 		changes = append(changes, change)
+	}
+	if t.TTL != 0 && len(t.Put) == 0 {
+		return nil, nil, errors.New(`--ttl applies only to --put: in a file, give each change its own "ttl"`)
 	}
 	for _, key := range t.Del {
 		changes = append(changes, client.Change{Key: key, Delete: true})
@@ -168,18 +163,35 @@ func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
 		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, but an existing key has a revision of at least 1"))
 	}
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		done, err := c.Transact(ctx, []client.Condition{{Key: d.Key, Revision: revision}}, client.Change{Key: d.Key, Delete: true})
-		message := fmt.Sprintf("removed at revision %d", done.Revision)
-		if err == nil && !done.Applied {
-			var now client.Item
-			now, _, err = c.Get(ctx, d.Key, client.Linearizable)
-			done.Revision, message = now.Revision, fmt.Sprintf("not removed: there is no key %q of revision %d", d.Key, revision)
-		}
+		done, now, err := changeIf(ctx, c, revision, client.Change{Key: d.Key, Delete: true})
 		if err != nil {
 			return err
 		}
-		return printWrite(s, d.JSON, &writeResult{Key: d.Key, Done: done.Applied, Revision: done.Revision, message: message})
+		message := fmt.Sprintf("removed at revision %d", now)
+		if !done {
+			message = fmt.Sprintf("not removed: there is no key %q of revision %d", d.Key, revision)
+		}
+		return printWrite(s, d.JSON, &writeResult{Key: d.Key, Done: done, Revision: now, message: message})
 	})
+}
+
+// changeIf is like [client.Client.CompareAndSwap] for any change.
+func changeIf(ctx context.Context, c *client.Client, expected uint64, change client.Change) (done bool, revision uint64, err error) {
+	outcome, err := c.Transact(ctx, []client.Condition{{Key: change.Key, Revision: expected}}, change)
+	if err != nil || outcome.Applied {
+		return outcome.Applied, outcome.Revision, err
+	}
+	now, err := withoutValue(ctx, c, change.Key)
+	return false, now.Revision, err
+}
+
+// withoutValue reads a key's revision and TTL. The item is zero if the key does not exist.
+func withoutValue(ctx context.Context, c *client.Client, key string) (client.Item, error) {
+	page, err := c.Range(ctx, client.Range{Prefix: key, Limit: 1, KeysOnly: true})
+	if len(page.Items) == 0 || page.Items[0].Key != key {
+		return client.Item{}, err
+	}
+	return page.Items[0], err
 }
 
 type renewCommand struct {
@@ -285,12 +297,9 @@ func (b *batch) dropExisting(failed int) {
 	var reads sync.WaitGroup
 	for i := failed + 1; i < len(existing); i++ {
 		reads.Go(func() {
-			key := b.conditions[i].Key
 			// If the read fails, the next transaction finds out whether the key exists.
-			page, _ := b.client.Range(b.context, client.Range{Prefix: key, Limit: 1, KeysOnly: true})
-			if len(page.Items) > 0 && page.Items[0].Key == key {
-				existing[i] = key
-			}
+			item, _ := withoutValue(b.context, b.client, b.conditions[i].Key)
+			existing[i] = item.Key
 		})
 	}
 	reads.Wait()
