@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-var update = flag.Bool("update", false, "write the summary of the results into docs/internals/contract.md")
+var update = flag.Bool("update", false, "write the summary of the results into contract/README.md")
 
 // columns are the implementations in the order of the summary.
 var columns = []string{"sim-blocks", "sim-queue", "sim-log", "sim-flash", "embedded-blocks", "embedded-flash", "boards", "server", "server-processes", "kubernetes", "etcd-raft"}
@@ -46,7 +46,7 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 	if strings.Contains(matrix, "FAILS") {
 		t.Errorf("an implementation fails a scenario:\n%s", matrix)
 	}
-	path := filepath.Join("..", "docs", "internals", "contract.md")
+	path := "README.md"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func TestTheStoredResultsAreOfThisCore(t *testing.T) {
 			t.Fatal(err)
 		}
 		if want := "core " + raft.Fingerprint; name != "etcd-raft" && r.Version != want {
-			t.Errorf("%s: got results of %s, want those of %s: run it with -update, as docs/internals/contract.md describes",
+			t.Errorf("%s: got results of %s, want those of %s: run it with -update, as contract/README.md describes",
 				name, r.Version, want)
 		}
 	}

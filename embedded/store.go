@@ -3,7 +3,7 @@ package embedded
 import "github.com/driftless-raft/driftless/raft"
 
 // A Store is the log storage of a [Node], which holds its log and its snapshots. The types nor.Log and memory.Blocks
-// implement Store. See docs/embed/storage-port.md for how to write another implementation.
+// implement Store. See storage/README.md for how to write another implementation.
 type Store interface {
 	raft.Storage
 	// TakeSnapshot stages a snapshot. The argument state is the state machine's state after it has applied the entry at

@@ -40,7 +40,7 @@ func anyLeaseSettings(t *testing.T, random *rand.Rand) Settings {
 	return s
 }
 
-// This is the one assumption about time in the proof of leases (docs/internals/spec.md). The worst case is a heartbeat
+// This is the one assumption about time in the proof of leases (spec/README.md). The worst case is a heartbeat
 // that takes no time to arrive, so that the lease and the promise begin together. A server that restarts at that moment
 // has forgotten its promise, and waits for an election timeout instead.
 func TestALeaseExpiresBeforeAnyPromiseForItEnds(t *testing.T) {

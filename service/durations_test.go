@@ -126,7 +126,7 @@ func (l *leadership) hasSuccessor() error {
 }
 
 // turns returns how long the followers of three servers take to campaign one after the other. They are a sixteenth of
-// a heartbeat apart (docs/internals/core-design.md).
+// a heartbeat apart (raft/README.md).
 func turns(heartbeat time.Duration) time.Duration { return 3 * heartbeat / 16 }
 
 func TestFollowersReplaceASilentLeaderAfterOneElectionTimeout(t *testing.T) {

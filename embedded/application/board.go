@@ -10,7 +10,7 @@ import (
 const FrameBytes = 360 + 8*raft.MaxMembers + 4*raft.MaxBatch
 
 // A Board holds the drivers and settings that the firmware needs for one board. Processor, Serial, Network, Relays and
-// Log are required. See docs/embed/porting.md for how to write them.
+// Log are required. See embedded/PORTING.md for how to write them.
 //
 // TinyGo stores a description in flash of every type that is put into an interface, including its nested types. To save
 // flash, implement the drivers as empty structs or numbers whose methods access package variables.

@@ -37,7 +37,7 @@ func (options) Help() string {
 	return `Boards are the test bench emcraft-sf2 in QEMU with embedded/firmware, wired through a
 switch that drops, duplicates and delays frames and partitions boards. Clients work through
 their serial lines meanwhile. The evidence is the serial logs, the flash images and the history
-of what clients did. embedded/README.md explains the fields of --json.
+of what clients did. embedded/TESTING.md explains the fields of --json.
 
 Exit codes: 0 passed, 1 failed, 2 bad usage, 3 no verdict because a tool is missing or
 something could not be written, 130 interrupted.`

@@ -1,7 +1,7 @@
 //go:build tinygo && cortexm
 
 // Board runs a single-node cluster on a Cortex-M. Use it as the starting point for porting Driftless to your own
-// board, and see docs/embed/porting.md for the next steps.
+// board, and see embedded/PORTING.md for the next steps.
 //
 //	embedded/tinygo/build -o board.elf -board lm3s6965evb ./examples/board
 //

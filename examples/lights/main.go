@@ -1,6 +1,6 @@
 // Lights keeps the LEDs of three boards in sync. Pressing the button on any board toggles all three LEDs.
 //
-// Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
+// Set $cluster to the cluster ID, as described in embedded/drivers/pico/README.md, and build the firmware:
 //
 //	embedded/tinygo/build -o lights.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/lights

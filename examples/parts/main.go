@@ -6,7 +6,7 @@
 // parts have been counted, and for one second after a part from this station has filled a box. Relay 0 toggles with each
 // full box. Type `count` in the shell to see the count.
 //
-// Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
+// Set $cluster to the cluster ID, as described in embedded/drivers/pico/README.md, and build the firmware:
 //
 //	embedded/tinygo/build -o parts.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/parts

@@ -1,7 +1,7 @@
 // Sensor runs a fan on relay 0 while at least two of three boards report a high temperature, so that a single faulty
 // sensor can neither start nor stop the fan. While a board is switched off, its last report still counts.
 //
-// Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
+// Set $cluster to the cluster ID, as described in embedded/drivers/pico/README.md, and build the firmware:
 //
 //	embedded/tinygo/build -o sensor.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/sensor

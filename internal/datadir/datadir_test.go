@@ -86,9 +86,9 @@ func TestTheManualHasTheTable(t *testing.T) {
 		fmt.Fprintf(&want, "| `%s` | %s | %s | %s | %s | %s |\n",
 			r.pattern, r.format, r.durability, r.belongsTo, r.ifAbsent, r.ifDamaged)
 	}
-	manual, err := os.ReadFile("../../docs/internals/wal.md")
+	manual, err := os.ReadFile("../../storage/wal/README.md")
 	if !strings.Contains(string(manual), "---|\n"+want.String()+"\n") {
-		t.Errorf("docs/internals/wal.md (%v) should have the rows\n%s", err, &want)
+		t.Errorf("storage/wal/README.md (%v) should have the rows\n%s", err, &want)
 	}
 }
 

@@ -5,7 +5,7 @@ package environment
 import "os"
 
 // Except on 64-bit Linux, space is reserved only if the file system does so by itself, and the data of a failed sync is
-// not dropped from the page cache. docs/internals/wal.md explains the consequences.
+// not dropped from the page cache. storage/wal/README.md explains the consequences.
 
 func allocate(file *os.File, size int64) error { return file.Truncate(size) }
 

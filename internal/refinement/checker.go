@@ -1,4 +1,4 @@
-// Package refinement checks that Raft cores behave as the specification allows (docs/internals/spec.md). Every step,
+// Package refinement checks that Raft cores behave as the specification allows (spec/README.md). Every step,
 // write, message and start must be explained by enabled actions of the specification, which must leave the server in
 // the same state as the core. What the core does beyond the specification maps to no action.
 package refinement

@@ -13,7 +13,7 @@ import (
 
 var histories = flag.Uint64("nor.histories", 300, "how many flashes get all kinds of faults at once")
 
-// erratic is a flash with every fault that docs/internals/nor.md allows, but for corruption outside of second
+// erratic is a flash with every fault that storage/nor/README.md allows, but for corruption outside of second
 // headers. Most faults are in the headers and marks of sectors, on which a restart depends.
 type erratic struct {
 	*flash.Device

@@ -177,7 +177,7 @@ func TestNoByteOfASealedLogCanRotWithoutBeingRecoveredOrRepairable(t *testing.T)
 	}
 }
 
-// The undetectable damage that docs/internals/wal.md states.
+// The undetectable damage that storage/wal/README.md states.
 func TestRotInTheBodiesOfALastBatchWithoutEndMarkerIsTakenForATornTail(t *testing.T) {
 	sound := written(t, false)
 	want := sound.describe()

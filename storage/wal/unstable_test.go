@@ -28,7 +28,7 @@ type unstableHistory struct {
 	life    []numberedState // since the last start, from the last durable write on
 	allowed []string        // those, and what earlier starts were left with, until a batch is synced
 
-	// The one loss that docs/internals/wal.md allows: the last synced batch, if a block of its data is rotten.
+	// The one loss that storage/wal/README.md allows: the last synced batch, if a block of its data is rotten.
 	unproven           []string      // allowed without that batch
 	lastBatch, pending wal.Operation // with the offset and size of their data
 	sinceRot           int           // synced batches

@@ -1,5 +1,5 @@
 // Prove shows that the specification in package spec is safe for any number of servers, terms and entries
-// (docs/internals/spec.md). It translates that package's Go source into proof obligations in SMT-LIB. The solvers z3
+// (spec/README.md). It translates that package's Go source into proof obligations in SMT-LIB. The solvers z3
 // and cvc5 prove an obligation by showing that its negation is unsatisfiable.
 //
 //	go run ./tools/prove                                  # everything

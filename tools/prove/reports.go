@@ -14,7 +14,7 @@ import (
 
 // writeLemmas prints the text of spec/LEMMAS.md, which gives each axiom, lemma and theorem as an English sentence.
 func (s *source) writeLemmas(out io.Writer) {
-	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/internals/spec.md) explains the argument.\n")
+	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The README](README.md) explains the argument.\n")
 	for _, list := range lemmaLists {
 		lemmas := s.lemmas[list[0]]
 		fmt.Fprintf(out, "\n## [%s](%s)\n\n", list[1], s.fileOf(lemmas[0].text.Pos()))

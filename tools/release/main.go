@@ -16,7 +16,7 @@
 //     Update the other files that name the version with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Commit.
 //  2. If a format has changed, create the release's folder in internal/checks/released/testdata, and run the script
-//     make beside it for that commit, which writes the samples. Name the commit in docs/internals/formats.md.
+//     make beside it for that commit, which writes the samples. Name the commit in storage/FORMATS.md.
 //  3. Run .ci/run --all, and fix what fails.
 //  4. In adapters/go.mod, require the last commit by its pseudo-version, which needs no tag. Write it as
 //     v0.0.0-TIME-HASH: the commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
@@ -26,7 +26,7 @@
 //     main reports the released version.
 //  7. Make the release the previous release in tools/compat/released.txt, protocol.PreviousRelease,
 //     docs/compatibility.md and docs/operate/upgrade.md. Raise both protocol versions in server/internal/peers, and list
-//     them in docs/internals/formats.md. Empty tools/compat/breaks.txt, delete the code that served only the release
+//     them in storage/FORMATS.md. Empty tools/compat/breaks.txt, delete the code that served only the release
 //     before, and run "go run ./tools/compat".
 package main
 

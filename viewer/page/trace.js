@@ -1,4 +1,4 @@
-// The format that everything here shows: a trace, an event a line (docs/internals/trace.md).
+// The format that everything here shows: a trace, an event a line (trace/README.md).
 
 /**
  * @typedef {object} Heading The first line of a trace.

@@ -4,7 +4,7 @@
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -o playground.wasm ./viewer/playground
 //
 // The web page writes a [request] into memory as JSON. The response uses the JSON Lines format of a trace file (see
-// docs/internals/trace.md), with an [annotation] for each event that exists only in the playground.
+// trace/README.md), with an [annotation] for each event that exists only in the playground.
 package main
 
 func main() {}

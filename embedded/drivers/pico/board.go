@@ -29,7 +29,7 @@ var cluster string
 //
 // The pins GP26 and GP27, and with Ethernet also GP28, are the bits of the board's member ID. A pin that is connected
 // to ground is a 1. A board with an ID bootstraps a cluster automatically, with the cluster ID that was set at build
-// time: see docs/embed/boards.md. The initial members are 1/1, 2/1 and 3/1, or with Ethernet as many as the build
+// time: see embedded/drivers/pico/README.md. The initial members are 1/1, 2/1 and 3/1, or with Ethernet as many as the build
 // specifies. A board with a higher ID waits for the shell's replace command. A board without a member ID or a cluster
 // ID waits for bootstrap or join.
 func Board() *application.Board {

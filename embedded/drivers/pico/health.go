@@ -4,7 +4,7 @@ package pico
 
 import "github.com/driftless-raft/driftless/embedded/application"
 
-// A condition is what the console says about the Ethernet. docs/embed/boards.md explains each.
+// A condition is what the console says about the Ethernet. embedded/drivers/pico/README.md explains each.
 type condition string
 
 const (

@@ -1,5 +1,5 @@
 // Package soak runs a cluster of real servers through upgrades, faults and restores, and checks what its clients see and
-// what its servers use. docs/internals/real-faults.md describes it.
+// what its servers use. internal/harness/soak/README.md describes it.
 //
 // A run performs one step after another while clients work. The table in steps.go lists the steps, and checks.go has the
 // checks that follow each step. The methods of a run are written like a test: the first error, whether of a step or of

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 )
 
-// The damage limits ("Survivable damage" in docs/internals/simulator.md) say which disk damage the cluster must
+// The damage limits ("Survivable damage" in sim/README.md) say which disk damage the cluster must
 // survive. Either the store repairs such damage, by itself or with data from peers, or the store can't be opened at the
 // next restart and the server joins again with an empty disk. Beyond the limits, the cluster may become unavailable,
 // but must still not return wrong data.
@@ -22,7 +22,7 @@ import (
 //     its disk. It is allowed if the cluster can continue without that server.
 //  4. A write in progress may lose a body on one server, while nothing else is damaged.
 //  5. The last batch known to be durable is spared, because no log can distinguish
-//     damage to it from a torn write (docs/internals/wal.md).
+//     damage to it from a torn write (storage/wal/README.md).
 
 // DiskLossPending reports whether a server has lost its disk and has not been replaced yet, or will lose its disk at
 // its next start.

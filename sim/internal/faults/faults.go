@@ -1,5 +1,5 @@
 // Package faults injects faults into links, servers, clocks and disks. The numbered "damage limits" are the rules in
-// the section "Survivable damage" of docs/internals/simulator.md, which keep disk faults survivable.
+// the section "Survivable damage" of sim/README.md, which keep disk faults survivable.
 //
 // To add a fault, write a method that begins the fault, give the fault a weight in package options, and append both to
 // faultTable.

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/spec"
 )
 
-// A Refinement checks that every step of a run corresponds to an action of the specification (docs/internals/spec.md).
+// A Refinement checks that every step of a run corresponds to an action of the specification (spec/README.md).
 //
 // In the specification, the value of an entry is the hash of the log up to that entry. A follower's entries are
 // therefore equal to the leader's entries only if the two logs match.

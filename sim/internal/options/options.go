@@ -135,7 +135,7 @@ type Options struct {
 	PermanentFailures uint32 // a server stops and never comes back
 	HealQuorumOnly    uint32 // the chance that only a quorum is healed after FaultPhase, while the other servers stay broken
 
-	// These options describe disk faults, mostly faults of a LogStore (docs/internals/simulator.md). Unless a comment
+	// These options describe disk faults, mostly faults of a LogStore (sim/README.md). Unless a comment
 	// says otherwise, each number is the weight of a fault in the random choice that is made about once per FaultEvery.
 	FailedSyncs       uint32 // a sync returns an error
 	FailedWrites      uint32 // a write or another file operation returns an error

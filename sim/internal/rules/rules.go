@@ -129,7 +129,7 @@ var all = []Rule{
 	{
 		"refinement", Invariant,
 		[]Trigger{AtRefinement},
-		"Every step of the core must correspond to an action of the specification (docs/internals/spec.md).",
+		"Every step of the core must correspond to an action of the specification (spec/README.md).",
 	},
 
 	// The store scan checks the same guarantees independently, by reading all stores.
@@ -142,7 +142,7 @@ var all = []Rule{
 		"scan-room", Invariant,
 		[]Trigger{AtScan},
 		"A store must have the free space that it reports, or a server could accept entries that it can't store " +
-			"(docs/embed/storage-port.md).",
+			"(storage/README.md).",
 	},
 	{"scan-snapshot", Invariant, []Trigger{AtScan, AtReplay}, readingStores},
 	{"scan-state-machine", Invariant, []Trigger{AtReplay}, readingStores},

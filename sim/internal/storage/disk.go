@@ -2,7 +2,7 @@
 // on a simulated device, and loses, damages and delays its writes.
 //
 // The "body" of an entry is its data, as opposed to its index and term. The numbered "damage limits" are those of the
-// section "Survivable damage" in docs/internals/simulator.md.
+// section "Survivable damage" in sim/README.md.
 package storage
 
 import (

@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A LogStore runs the servers' write-ahead log on a simulated device, and drives the log as docs/internals/wal.md
+// A LogStore runs the servers' write-ahead log on a simulated device, and drives the log as storage/wal/README.md
 // describes. The run's decisions determine when the device's operations complete, and which of them fail.
 type LogStore struct {
 	run     *runstate.RunState

@@ -95,7 +95,7 @@ type ReplayResult struct {
 type replayedServer struct {
 	Server raft.ID      `json:"server"`          // its id
 	Up     bool         `json:"up"`              // it was running
-	State  *trace.State `json:"state,omitempty"` // the state of its Raft core: see docs/internals/trace.md
+	State  *trace.State `json:"state,omitempty"` // the state of its Raft core: see trace/README.md
 }
 
 // Run replays a file.

@@ -1,4 +1,4 @@
-// Picos that are wired as docs/embed/boards.md says, in virtual time. All times are in nanoseconds.
+// Picos that are wired as embedded/drivers/pico/README.md says, in virtual time. All times are in nanoseconds.
 
 import { GPIOPinState } from 'rp2040js';
 import { Chip } from './chip.js';

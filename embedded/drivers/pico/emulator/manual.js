@@ -1,4 +1,4 @@
-// Builds programs for the tests with the commands of docs/embed/boards.md, so that those are tested too.
+// Builds programs for the tests with the commands of embedded/drivers/pico/README.md, so that those are tested too.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -11,7 +11,7 @@ export const folder = mkdtempSync(join(tmpdir(), 'pico-'));
 process.on('exit', () => rmSync(folder, { recursive: true }));
 
 export const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
-export const manual = readFileSync(join(root, 'docs/embed/boards.md'), 'utf8').replace(/NUMBER/g, '1');
+export const manual = readFileSync(join(root, 'embedded/drivers/pico/README.md'), 'utf8').replace(/NUMBER/g, '1');
 
 /**
  * Returns a UF2 file for plain Picos, or with a number of founders for Ethernet.

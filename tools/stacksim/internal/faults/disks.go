@@ -93,7 +93,7 @@ func (f *fault) awaitRefusal(m *world.Machine, want error) {
 }
 
 // rollBackDisk starts a server from an older copy of its disk. The server must refuse to run once it reaches its peers, and again at a
-// later start while it is cut off. The fault avoids the cases in which, according to docs/internals/wal.md, a rollback goes undetected.
+// later start while it is cut off. The fault avoids the cases in which, according to storage/wal/README.md, a rollback goes undetected.
 func (f *fault) rollBackDisk() {
 	m := f.servers[0]
 	peers, old := without(f.Members(), m), m.Disk.Copy()
