@@ -10,7 +10,7 @@ resource "aws_kms_alias" "data" {
 }
 
 # Take daily snapshots of the volumes, which Kubernetes creates with the tag from manifests/storage-class.yaml. A
-# snapshot is only a last resort for extracting data, so never start a server from a snapshot. See docs/operate/aws.md.
+# snapshot is only a last resort for extracting data, so never start a server from a snapshot. See deploy/aws/README.md.
 resource "aws_dlm_lifecycle_policy" "snapshots" {
   description        = "${var.name} volumes every day for a week"
   execution_role_arn = aws_iam_role.of["snapshots"].arn

@@ -1,5 +1,5 @@
 # Creates an EKS cluster for Driftless across three availability zones, with encrypted volumes, daily volume snapshots
-# and an S3 bucket for backups. docs/operate/aws.md has the steps and the costs.
+# and an S3 bucket for backups. deploy/aws/README.md has the steps and the costs.
 terraform {
   required_version = ">= 1.9"
   required_providers {

@@ -14,7 +14,6 @@ import (
 
 // testedElsewhere are the pages whose commands need more than this machine, or have tests of their own.
 var testedElsewhere = map[string]string{
-	"operate/aws.md":           "deploy/aws/test",
 	"operate/kubernetes.md":    "deploy/test/kubernetes",
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
 	"start/compose.md":         "deploy/test/containers",

@@ -31,7 +31,9 @@ type exportCommand struct {
 // Help returns the long description for `driftless kv export --help`.
 func (exportCommand) Help() string {
 	return `If there are no keys, the only line is {"progress":true}, because 'driftless kv import' refuses empty input.
-An export that fails partway ends with {"incomplete":true}, so that the import refuses it too.`
+An export that fails partway ends with {"incomplete":true}, so that the import refuses it too.
+
+The output is pure ASCII, with other characters escaped, so that a shell's code page can't corrupt it.`
 }
 
 // Run prints the keys and values, all as of the same revision.
@@ -116,7 +118,14 @@ type importCommand struct {
 func (importCommand) Help() string {
 	return `The whole file is validated before anything is written. Existing keys are overwritten. The import is not
 atomic, so clients see the keys arrive in batches. If the command is interrupted, run it again.
-A key with a TTL might be a lock, so it is imported only if it does not already exist.`
+A key with a TTL might be a lock, so it is imported only if it does not already exist.
+
+The file can also be the response of GET /v1/list, or a single JSON array such as the output of 'jq -s'. It must be in UTF-8,
+or in UTF-16 with a byte order mark, in which case an unpaired surrogate becomes U+FFFD. Piped input is copied to a temporary
+file, so the directory in TMPDIR needs room for it.
+
+The import rejects empty input, an incomplete export, and a file from which it would lose information. If a key appears
+twice with different values, the import warns, and keeps the last value that has no TTL.`
 }
 
 // A countResult is the last output of `kv import` and `kv revert`.
