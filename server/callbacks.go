@@ -21,7 +21,7 @@ import (
 // The applier keeps the invariant for the state machine and for the functions of reads. This file keeps it for the
 // callbacks of [Calls] and for the [Tracer]: the parts of the loop only collect completed calls and spans, and
 // [mainLoop.callBack] delivers them at the end of a turn. The logger is behind a queue, and the state machine's Needs
-// runs in the goroutine that proposes. docs/embed/state-machines.md lists all callbacks.
+// runs in the goroutine that proposes. statemachine/README.md lists all callbacks.
 
 // Callbacks implements [hosting.Server].
 func (s ownedServer) Callbacks() *hosting.Callbacks { return &s.loop.background.callbacks }

@@ -1,6 +1,6 @@
 // Package manualcode type-checks the Go code that users copy, so that no change of the API breaks it unnoticed:
 //
-//   - every Go block in README.md and docs, except in docs/internals, and in the guides in embedded and storage;
+//   - every Go block in README.md and docs, except in docs/internals, and in the guides beside the public packages;
 //   - every package.Name and Type.Member that those pages show as inline code;
 //   - the folder examples and the files example*_test.go, both for computers and for boards.
 //
@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	usersPage   = regexp.MustCompile(`^(README|(docs|examples|adapters|embedded)/.*|storage/README)\.md$`)
+	usersPage   = regexp.MustCompile(`^(README|(docs|examples|adapters|embedded)/.*|(server|simtest|statemachine|storage)/README)\.md$`)
 	exampleFile = regexp.MustCompile(`^examples/.*\.go$|/example\w*_test\.go$`)
 	notForUsers = regexp.MustCompile(`(^|/)(internals?|testdata|\.\w+)(/|$)`)
 )
