@@ -95,6 +95,7 @@ func (s *Server) Wipe() {
 	s.Incarnation = c.Incarnations
 	c.Incarnations++
 	s.Disk.Wipe()
+	c.Tracef(&s.Process, "loses its disk, and is no longer a member") // The viewer recognizes a wiped disk by this text.
 	s.OldCopyCheck.reset()
 	s.Member.Incarnation += uint32(c.Decisions.Between(1, 1000))
 	s.join()

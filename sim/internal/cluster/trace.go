@@ -68,10 +68,10 @@ func (c *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
 }
 
 // TraceFault adds the faults that have just begun to the trace. It recognizes them by the coverage counters that have
-// changed since Traced.Coverage was saved, and skips crashes and pauses, which are traced elsewhere.
+// changed since Traced.Coverage was saved, and skips crashes, pauses and wipes, which are traced elsewhere.
 func (c *Cluster) TraceFault() {
 	for i, count := range c.Coverage {
-		if count != c.Traced.Coverage[i] && i != coverage.Crashes && i != coverage.Pauses {
+		if count != c.Traced.Coverage[i] && i != coverage.Crashes && i != coverage.Pauses && i != coverage.Wipes {
 			c.TraceNetwork(cmp.Or(faultTexts[i], coverage.Names[i]))
 		}
 	}
@@ -104,11 +104,11 @@ var faultTexts = map[int]string{
 	coverage.HungDisks:        "a disk hangs",
 	coverage.SlowDisks:        "a disk is slow",
 	coverage.FullDisks:        "a disk is full",
-	coverage.FailedSyncs:      "a disk fails when it is opened", coverage.Wipes: "a server loses its disk",
-	coverage.IdlePeriods:    "clients stop proposing",
-	coverage.PowerFailures:  "the power fails",
-	coverage.CorruptEntries: "an entry is corrupted on a disk",
-	coverage.CrashesInStep:  "a server crashes in the middle of a step",
+	coverage.FailedSyncs:      "a disk fails when it is opened",
+	coverage.IdlePeriods:      "clients stop proposing",
+	coverage.PowerFailures:    "the power fails",
+	coverage.CorruptEntries:   "an entry is corrupted on a disk",
+	coverage.CrashesInStep:    "a server crashes in the middle of a step",
 }
 
 // TraceNetwork emits a fault event with the given text and the links that are currently cut.

@@ -114,7 +114,6 @@ func (s *Simulation) playWipe() {
 	}
 	server.Disk.Crash()
 	server.Wipe()
-	s.Tracef(&server.Process, "loses its disk, and is no longer a member")
 }
 
 // playTornWrite cuts a server's power in the middle of its next write. If the server does not use the write-ahead log,
