@@ -56,6 +56,13 @@ const flightMax = 3e9;
 /** How long the loss of a message can be seen, in nanoseconds. */
 const lossLength = 60e6;
 
+/**
+ * The value of a flight's field lost. It is never 0, because a story may pause at the very moment of the loss.
+ *
+ * @param {number} nanoseconds
+ */
+const lostFor = (nanoseconds) => Math.max(0.01, nanoseconds / lossLength);
+
 export class Game {
 	/**
 	 * @param {WasmSimulator} simulator
@@ -291,14 +298,14 @@ export class Game {
 	 */
 	waysOf(message, sent, time) {
 		if (message.lost) {
-			const lost = (time - sent) / lossLength;
+			const lost = lostFor(time - sent);
 			return lost < 1 ? [{ message, way: 0.2 + 0.15 * lost, lost }] : [];
 		}
 		const known = this.flights.get(message.id)?.filter(({ at }) => at <= time) ?? [];
 		const now = known.at(-1);
 		const before = known.at(-2);
 		if (now && before && now.arrives.length < before.arrives.length) {
-			const lost = (time - now.at) / lossLength;
+			const lost = lostFor(time - now.at);
 			return lost < 1 ? [{ message, way: (now.at - sent) / (before.arrives[0] - sent), lost }] : [];
 		}
 		return (now?.arrives ?? []).filter((arrives) => arrives > time).map((arrives) => ({ message, way: (time - sent) / (arrives - sent), lost: 0 }));

@@ -124,6 +124,7 @@ export class Stage {
 	 * @param {number} time
 	 */
 	at(time) {
+		const before = this.time;
 		this.time = time;
 		const { game } = this;
 		if (!game || this.size.width === 0) {
@@ -135,6 +136,8 @@ export class Stage {
 			this.steps = game.model.events.length;
 			this.drawLinks(game);
 			game.model.servers.forEach((server) => this.drawServer(game, server));
+		} else if (time === before) {
+			return; // A paused page must not keep the CPU busy.
 		}
 		for (const [server, { arc }] of this.drawn) {
 			drawTimer(arc, game.timerLeftAt(server, time));

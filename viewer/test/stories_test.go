@@ -134,9 +134,9 @@ func TestWithItsBugEachStoryHasTrueCaptionsAndEnds(t *testing.T) {
 func TestEachCaptionIsTrueAndInSightAtItsPause(t *testing.T) {
 	for device, size := range map[string][2]int64{"desktop": {1280, 800}, "phone": {360, 640}} {
 		page := openStories(t, size[0], size[1])
-		// The offer of a bug needs room too, and this is the longest description.
+		// The offer of a bug needs room too.
 		ask[any](page, `playground.simulators.push(...playground.stories.filter(({ bug }) => bug).map(({ bug }) =>
-			({ name: bug, about: "A leader commits an entry of an earlier term by counting its copies." })))`)
+			({ name: bug, about: "(This text is as long as the longest description of any of the bugs.)" })))`)
 		for _, story := range ask[[]string](page, `playground.stories.map(({ name }) => name)`) {
 			watch(page, story, "", device)
 		}

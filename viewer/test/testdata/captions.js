@@ -105,7 +105,7 @@
 			[/^Now a majority has the term # entry at index #/, (term, index) =>
 				holders(index, term).filter(({ at }) => at(index).stored).length >= 3 && all().every(({ at }) => !at(index)?.committed)],
 			[/^No. If server # crashes at this moment, and server # restarts/, (crashed, started) => server(crashed).down && !server(started).down],
-			[/^… server # can still be elected, in term #, because its log ends with term #, which is later than term #/, (id, term, own, old) =>
+			[/^… server # can still be elected, in term #, because its log ended with term # .* its voters with term #/, (id, term, own, old) =>
 				leaders() === `${id}` && server(id).term === term && server(id).entries.findLast(({ stored }) => stored).term === own &&
 				others(id).filter(({ entries }) => entries.at(-1).term === old).length >= 2],
 			[/^All servers are back, and server # has overwritten index # with its term # entry/, (id, index, term) => leaders() === `${id}` && overwritten(index, term)],
