@@ -284,7 +284,20 @@ func reference(t *testing.T, k *kong.Kong) (commands, fields []byte) {
 			page.writeJSON(t, path)
 		}
 	}
+	page.fields.WriteString(incidentsSection(t))
 	return page.Bytes(), page.fields.Bytes()
+}
+
+// incidentsSection returns the last section of JSON.md, which is not generated.
+func incidentsSection(t *testing.T) string {
+	t.Helper()
+	const heading = "\n## Incidents\n"
+	text, err := os.ReadFile("JSON.md")
+	_, section, found := strings.Cut(string(text), heading)
+	if !found {
+		t.Fatalf("got no section on incidents in JSON.md and %v, want one", err)
+	}
+	return heading + section
 }
 
 func hasFlag(leaf *kong.Node, name string) bool {

@@ -29,7 +29,7 @@ type Incident struct {
 	Seconds  float64   `json:"seconds"`           // how long it lasted
 	Ongoing  bool      `json:"ongoing,omitempty"` // it lasted until the recordings end
 	Effect   Effect    `json:"effect"`            // no-writes, refused-writes, refused-requests, slow-writes, slow-reads or none
-	Cause    Cause     `json:"cause"`             // of the fault that set it off: see docs/recover/explain.md
+	Cause    Cause     `json:"cause"`             // of the fault that set it off: see cmd/driftless/JSON.md
 	Servers  []uint32  `json:"servers"`           // that had any of its faults
 	Faults   []Fault   `json:"faults"`            // all that it took
 	Text     string    `json:"text"`              // the effect and the faults, for people
