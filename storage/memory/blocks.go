@@ -57,8 +57,8 @@ type Blocks struct {
 	end    uint64          // logical offset of the next entry's data
 
 	// Derived values, cached so that no access needs a division.
-	firstSlot  uint64 // of the entry after base
-	cutSlots   uint64 // of whole blocks before it, counted from origin
+	firstSlot  uint64 // the slot of the entry after base
+	cutSlots   uint64 // the number of slots, in whole blocks, that compaction has freed since origin
 	begin      uint64 // logical offset of the block with the oldest data
 	ringStart  uint64 // logical offset of Memory.Bytes[0], at or before begin
 	entryQuota uint64 // entries allowed by the free configuration slots: see Room
@@ -256,9 +256,8 @@ func (b *Blocks) usedSlots() uint64 {
 	return uint64(b.last-b.origin) - b.cutSlots
 }
 
-// gaps are the sizes of the free pieces of the byte area: the one that begins
-// where the last data ended, and the one at the start of the area if the first
-// reaches to its end.
+// gaps returns the sizes of the two free gaps in Memory.Bytes. The gap high begins after the last entry's data. If high
+// reaches the end of Memory.Bytes, low is the gap at the start.
 func (b *Blocks) gaps() (high, low uint64) {
 	size := uint64(len(b.memory.Bytes))
 	used := b.end - b.begin

@@ -91,9 +91,8 @@ func (m *snapshotBuffer) drop() {
 	m.bytes = m.bytes[:0]
 }
 
-// put stores a chunk within the capacity of bytes. One that would leave a gap, or
-// does not fit, is ignored: the buffer stays incomplete, and the check of the whole
-// fails.
+// put stores a chunk within the capacity of bytes. It ignores a chunk that does not fit or would leave a gap, so that
+// the buffer stays incomplete and intact returns false.
 func (m *snapshotBuffer) put(offset uint64, chunk []byte) {
 	if offset > uint64(len(m.bytes)) || uint64(len(chunk)) > uint64(cap(m.bytes))-offset {
 		return
@@ -118,7 +117,7 @@ func (m *snapshotBuffer) matches(s *raft.Snapshot) bool {
 		m.snapshot.Size == s.Size && uint64(len(m.bytes)) == s.Size
 }
 
-// intact is like is, but also verifies the digest of the bytes.
+// intact is like matches, but also verifies the digest of the bytes.
 func (m *snapshotBuffer) intact(s *raft.Snapshot) bool {
 	return m.matches(s) && digest(m.bytes) == s.Digest
 }
@@ -140,9 +139,8 @@ type batch struct {
 	closed bool
 }
 
-// admits takes one more entry into the batch, or reports that it ends before:
-// a reader wants entries of one term, the bytes it has asked for but at least one
-// entry, and a configuration only as the last.
+// admits adds an entry to the batch, or returns false if the batch must end before that entry. A batch has entries of
+// one term, holds at most maxBytes unless it has only one entry, and ends after a configuration change.
 func (b *batch) admits(term raft.Term, kind raft.EntryKind, size, maxBytes uint32) bool {
 	bytes := b.bytes + uint64(size)
 	if b.count > 0 && (b.closed || term != b.term || bytes > uint64(maxBytes)) {

@@ -18,21 +18,21 @@ type Queue struct {
 	contents
 	capacity raft.Room
 	entries  []*record // the entry at an index is at index modulo capacity
-	bytes    uint64    // of data in the log
+	bytes    uint64    // the total size of the entries' data
 
 	durable uint64
 	failure raft.Code
 	undos   []undo // ring, indexed by write number
 	listed  []uint64
 
-	staged *snapshotBuffer // being received
-	taken  *snapshotBuffer // put aside by TakeSnapshot
+	staged *snapshotBuffer // the snapshot that is being received
+	taken  *snapshotBuffer // the snapshot that TakeSnapshot has staged
 
 	spareRecords *record
 	spareImages  []*snapshotBuffer
 }
 
-// A record is an entry of the log, or a spare one, or one that a write removed.
+// A record holds an entry. It is either in the log, in the free list, or in the undo of the write that removed it.
 type record struct {
 	raft.Entry
 	next *record
@@ -233,12 +233,12 @@ func (q *Queue) Room() raft.Room {
 	}
 }
 
-// at is the place of the entry at an index.
+// at returns the element of the ring that holds the entry at index.
 func (q *Queue) at(index raft.Index) **record {
 	return &q.entries[uint64(index)%uint64(len(q.entries))]
 }
 
-// undo is the place of a pending write's undo.
+// undo returns the element of the ring that holds a pending write's undo.
 func (q *Queue) undo(number uint64) *undo { return &q.undos[number%uint64(len(q.undos))] }
 
 // begin makes an undo for the next write.

@@ -23,7 +23,7 @@ type Device interface {
 
 // A Sector is the memory that a [Log] needs for one flash sector: see [Memory.Sectors].
 type Sector struct {
-	sequence uint32 // 0: it may be erased
+	sequence uint32 // orders the sectors of the log; 0 if the sector is free to be erased
 	end      uint32 // offset of the end of its records; 0 if it is not part of the log
 }
 

@@ -12,9 +12,9 @@ const (
 	sectorRecord        uint8 = iota + 1 // starts a sector; its body is that of a stateRecord
 	stateRecord                          // all metadata: see contents
 	hardStateRecord                      // its body is the vote
-	pieceRecord                          // of a snapshot
+	pieceRecord                          // a piece of a snapshot
 	emptyRecord                          // a no-op write, or user data, which has no write number
-	entryRecord                          // and two more: one for each of raft's kinds
+	entryRecord                          // the first of three kinds, one for each raft.EntryKind
 	entryRecordsEnd     = entryRecord + 3
 	configurationRecord = entryRecordsEnd - 1
 
@@ -37,7 +37,7 @@ const (
 type header struct {
 	ordinal uint32 // records are numbered without a gap
 	kind    uint8
-	size    uint32 // of the body in bytes, below 1<<24
+	size    uint32 // the body's size in bytes, below 1<<24
 	sum     uint32 // the body's checksum
 	index   uint64
 	term    uint64
@@ -61,7 +61,7 @@ func (l *Log) encodeHeader(h *header, at uint32) {
 	c.u32(&sum)
 }
 
-// header is all of a header but its checksum.
+// header encodes or decodes a header, except for its checksum.
 func (c *codec) header(h *header) {
 	word := h.size | uint32(h.kind)<<24
 	c.u32(&h.ordinal)

@@ -47,7 +47,7 @@ func (l *Log) oldestAfter(sequence uint32) uint32 {
 	}
 }
 
-// sectorsFrom is how many sectors the log has from a sequence on.
+// sectorsFrom returns the number of the log's sectors whose sequence number is at least from.
 func (l *Log) sectorsFrom(from uint32) int {
 	count := 0
 	for i := range l.memory.Sectors {
@@ -100,10 +100,10 @@ func (l *Log) erase(s uint32) {
 func (l *Log) rotate() bool {
 	for range l.memory.Sectors {
 		s, found := l.nextFreeSector()
-		if !found || l.failure != raft.OK { // after a failed read, RAM may point into free sectors
+		if !found || l.failure != raft.OK { // After a failed read, addresses in RAM may point into free sectors.
 			break
 		}
-		l.newest++ // even if the erase fails: the sector may keep an unstable header with this sequence
+		l.newest++ // A sequence number is never reused, because a failed sector may keep an unstable header with it.
 		if !l.ready {
 			l.erase(s)
 		}
@@ -123,7 +123,7 @@ func (l *Log) rotate() bool {
 func (l *Log) startSector(s uint32) bool {
 	start, second := s*l.sectorBytes, (s+1)*l.sectorBytes-headerBytes
 	if l.hasCommitMark(second - headerBytes) {
-		return false // stuck bits: recovery would look for a later sector
+		return false // The mark's bits are stuck, so recovery would look for a later sector.
 	}
 	oldest, evacuated := l.oldestAfter(0), uint32(0)
 	if l.sectorsFrom(oldest)+1 > l.maxSectors() {
@@ -144,8 +144,8 @@ func (l *Log) startSector(s uint32) bool {
 	if !ok || !l.putHeader(start, &h) {
 		return false
 	}
-	// A half-programmed second header may read as blank at a restart, and without its predecessor's
-	// mark nothing shows that a sector is lost. Such a sector joins the log, but takes no write.
+	// A half-programmed second header may read as blank after a restart. And without the predecessor's mark, recovery
+	// could not notice the loss of this sector. If either fails, the sector joins the log but accepts no writes.
 	certain := l.putHeader(second, &h)
 	if !certain && l.isHeaderBlank(second) {
 		return false
@@ -156,7 +156,8 @@ func (l *Log) startSector(s uint32) bool {
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
 	l.current, l.ready = s, false
-	// After a misread copy, the next write would get its number, and count as its duplicate.
+	// Replay the relocated records to learn their new addresses. If a copy is misread, the log must fail, because the
+	// next write would get that copy's number and count as its retry.
 	l.replay(s, h.ordinal+1, true)
 	if l.at != end {
 		l.failure = raft.StorageFailed

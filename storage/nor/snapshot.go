@@ -2,14 +2,14 @@ package nor
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A snapshotImage is the bytes of a snapshot, in pieces. There is the present one, and one that
-// is being taken or received.
+// A snapshotImage is the bytes of a snapshot, stored in pieces. The log has two images: the current snapshot, and a
+// snapshot that is being taken or received.
 type snapshotImage struct {
-	number uint32 // 0: none
+	number uint32 // identifies the image in its pieces' records, or is 0 if there is no image
 	pieces uint32
 }
 
-// A stagedSnapshot is the one that is being taken or received.
+// A stagedSnapshot describes the snapshot that is being taken or received.
 type stagedSnapshot struct {
 	index   raft.Index
 	digest  uint64
@@ -123,7 +123,7 @@ func (l *Log) Intact(s *raft.Snapshot) bool {
 	return size == s.Size && digest == s.Digest
 }
 
-// isStaged reports whether the staged image is that of a snapshot, and complete.
+// isStaged reports whether the staged image is complete, and has the index, size and digest in s.
 func (l *Log) isStaged(s *raft.Snapshot) bool {
 	m := &l.staged
 	return l.images[l.side^1].number != 0 && m.index == s.Index && m.digest == s.Digest && m.size == s.Size && m.arrived == s.Size
@@ -147,7 +147,7 @@ func (l *Log) readImage(side uint8, into []byte) (digest, size uint64) {
 	return digest, size
 }
 
-// piece reads a piece of an image that should begin at an offset, nil if it is lost.
+// piece reads the piece of an image that should begin at offset. It returns nil if the piece is lost.
 func (l *Log) piece(side uint8, piece uint32, offset uint64) []byte {
 	var h header
 	at := l.memory.Pieces[side][piece]

@@ -20,7 +20,7 @@ const (
 // bytes.
 type contents struct {
 	stored raft.Stored
-	image  uint32 // the number of the snapshot's pieces
+	image  uint32 // the number of the current snapshot's image
 }
 
 // A codec encodes or decodes, so that one field list serves both directions.

@@ -6,69 +6,70 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Bounds of what is in a header, in bytes.
+// These are upper bounds for the parts of a batch's header, in bytes.
 const (
-	entryBytes         = 17                     // of an entry's header
-	configurationBytes = 13 + 8*raft.MaxMembers // of a configuration
-	// segmentHeadBytes is the most that a header has before its entries': the fixed
-	// part, a checkpoint, and the start of one record.
+	entryBytes         = 17                     // the size of an entry's header
+	configurationBytes = 13 + 8*raft.MaxMembers // the size of an encoded configuration
+	// segmentHeadBytes is the maximum size of a batch header without its entries' headers. It covers the fixed part, a
+	// checkpoint, and the start of one record.
 	segmentHeadBytes = fixedBytes + 256 + configurationBytes
-	// segmentOverhead is the most that one write of raft.MaxBatch entries takes
-	// beside their bodies, in a segment of its own.
+	// segmentOverhead is the maximum space that one write of raft.MaxBatch entries takes in a segment of its own, not
+	// counting the entries' bodies.
 	segmentOverhead = 3 * blockBytesMax
 
-	headBytesMax = 1 << 14 // of the records in one batch, about
+	headBytesMax = 1 << 14 // the approximate limit on the size of one batch's records
 )
 
-// A batch is what one sync makes durable: writes in their order, as records, and
-// the bodies that they bring.
+// A batch is the group of writes that one sync makes durable. It holds a record for each write, in order, and the
+// bodies of the entries that those writes add. A body is an entry's data.
 type batch struct {
-	sequence          uint64 // of the batches since Open, from 2: 1 is the last one before
-	head              []byte // its records
+	sequence          uint64 // counts batches from 2, because 1 stands for the last batch before Open
+	head              []byte // the encoded records
 	bodies            []byte
 	records           uint32
-	isEndMarker       bool // it has no records: it only says that what is before is durable
+	isEndMarker       bool // the batch has no records, and only proves that the earlier batches are durable
 	before            contents
 	last              uint64     // the number of its last write
-	low               raft.Index // it may bring the bodies of the entries from low to high
+	low               raft.Index // the batch holds bodies only for entries from low to high
 	high              raft.Index
-	origin            uint32        // where its bodies begin in the segment, once it is placed
-	waitsFor          *snapshotFile // that must be durable first
-	needsIdentityFile bool          // the identity file must be durable first
+	origin            uint32        // the offset of the bodies in the segment, once the batch is placed
+	waitsFor          *snapshotFile // a snapshot that must be durable before the batch is written
+	needsIdentityFile bool          // the identity file must be durable before the batch is written
 
-	// Set when the batch is closed, and nothing can be added any more.
+	// closeBatch sets these fields. No write can be added to a closed batch.
 	closed bool
 	keep   uint32 // the first segment that is needed once the batch is durable
 }
 
-// batches holds the batches since the store was opened, from the oldest whose bodies are in memory to the one
-// being filled. Those after started wait; started itself is being written while inFlight is set.
+// batches holds the batches since Open, from the oldest whose bodies are still in memory to the batch that is being
+// filled. The fields oldest, newest, started and finished are sequence numbers. The batch with the number started is
+// being written while inFlight is set, and later batches wait.
 type batches struct {
 	ring     []*batch // its length is a power of two
 	oldest   uint64
 	newest   uint64
 	started  uint64
 	finished uint64
-	cached   uint64   // bytes of the closed ones in memory
-	wanted   uint64   // the writes up to this number may be written
-	recycled []*batch // whose memory is used again
+	cached   uint64   // the memory that the closed batches take, in bytes
+	wanted   uint64   // Flush has released the writes up to this number
+	recycled []*batch // old batches whose buffers can be reused
 
 	inFlight    bool
-	writing     uint64 // the operation that writes the batch
-	syncing     uint64 // the one that makes it durable
-	buffer      []byte // the batch as it is on disk
+	writing     uint64 // the number of the operation that writes the batch in flight
+	syncing     uint64 // the number of the operation that syncs it
+	buffer      []byte // the bytes of that batch, as they are on disk
 	previous    uint32 // the checksum of the last header
 	endUnmarked bool   // no later batch on the disk proves that the last one was durable
 
-	// What may be removed once the next batch is durable: only then is the last one known to be
-	// complete, and recovery from corruption never needs a removed file.
+	// The segments before firstNeededSegment are deleted only once the next batch is durable. Until then, recovery
+	// could take a corrupt last batch for a torn write, and would need the segments that this batch has made obsolete.
 	firstNeededSegment uint32
 }
 
 func (b *batches) at(sequence uint64) *batch { return b.ring[sequence&uint64(len(b.ring)-1)] }
 
-// batchFor is the batch that a write goes into. One that must wait for a file
-// begins a new batch, so that what was before it need not wait.
+// batchFor returns the batch to which a write is added. A write that must wait for a snapshot or for the identity file
+// begins a new batch, so that it does not delay earlier writes.
 func (l *Log) batchFor(w *raft.Write) *batch {
 	if l.newest > l.started {
 		b := l.at(l.newest)
@@ -107,7 +108,8 @@ func (l *Log) beginBatch() *batch {
 	return b
 }
 
-// closeBatch ends a batch while the store holds what the batch leaves.
+// closeBatch closes a batch to further writes, and records which segments are still needed after it. The caller must
+// not have applied any later write to the log yet.
 func (l *Log) closeBatch(b *batch) {
 	if b.closed {
 		return
@@ -122,7 +124,7 @@ func (l *Log) closeBatch(b *batch) {
 	}
 }
 
-// footprint is about what a batch takes in memory, in bytes.
+// footprint estimates how much memory a batch takes, in bytes.
 func (b *batch) footprint() uint64 { return uint64(len(b.bodies)+len(b.head)) + 1024 }
 
 // Flush starts making all earlier writes durable, and returns without waiting. If a sync is in progress, the writes go
@@ -186,7 +188,7 @@ func (l *Log) startBatch() {
 	l.inFlight = true
 }
 
-// assemble lays a batch out as it will be on disk.
+// assemble encodes a batch into l.buffer as it will be on disk, and returns its header.
 func (l *Log) assemble(b *batch) header {
 	block := uint64(1) << l.blockShift
 	l.buffer = append(l.buffer[:0], emptyHeader[:]...)
@@ -220,7 +222,7 @@ func pad(to []byte, block uint64) []byte {
 	return append(to, padding[:roundUp(uint64(len(to)), block)-uint64(len(to))]...)
 }
 
-// locate notes in the locations of a batch's entries where their bodies are on disk.
+// locate records where the bodies of a batch's entries are on disk, now that the batch has a place in a segment.
 func (l *Log) locate(b *batch, h header) {
 	b.origin = h.offset + uint32(h.bodiesOffset())
 	for index := max(b.low, l.locations.first); index <= min(b.high, l.locations.last); index++ {
@@ -247,7 +249,8 @@ func (l *Log) batchDurable() {
 	for l.oldest <= l.started && l.cached > uint64(l.options.CacheBytes) {
 		first := l.at(l.oldest)
 		l.cached -= first.footprint()
-		// The cache counts lengths. If small batches kept the memory of large ones, each of thousands might in time.
+		// A buffer is recycled only if it is not much larger than its contents. The cache counts only the contents, so
+		// thousands of small batches could otherwise each end up with a large buffer.
 		if uint64(cap(first.bodies)+cap(first.head)) <= 4*first.footprint() {
 			l.recycled = append(l.recycled, first)
 		}

@@ -72,8 +72,8 @@ func (l *Log) Body(index raft.Index) (file File, offset uint64, size uint32, pla
 
 func (l *Log) inMemory(s *entryLocation) bool { return s.batch >= l.oldest }
 
-// adjacentBodies is how many of the entries have their bodies next to each other on disk, and
-// how many bytes these are.
+// adjacentBodies returns how many of the first entries have their bodies next to each other on disk, and the total size
+// of those bodies.
 func (l *Log) adjacentBodies(entries []raft.Entry) (count, bytes int) {
 	first := l.locations.at(entries[0].Index)
 	for i := range entries {
@@ -87,9 +87,8 @@ func (l *Log) adjacentBodies(entries []raft.Entry) (count, bytes int) {
 	return count, bytes
 }
 
-// load reads bodies that lie next to each other and returns how many of them are
-// good up to the first that is not, which is lost from then on. What can't be read
-// in one go is read one by one, since it may be one bad block.
+// load reads adjacent bodies, and returns how many of them precede the first damaged body, which it marks as lost. If
+// the combined read fails, load reads the bodies one by one, because only one disk block may be bad.
 func (l *Log) load(entries []raft.Entry, into []byte) int {
 	first := l.locations.at(entries[0].Index)
 	file, offset := File{SegmentFile, uint64(first.segment)}, uint64(first.offset)
@@ -114,8 +113,7 @@ func (l *Log) load(entries []raft.Entry, into []byte) int {
 	return len(entries)
 }
 
-// selectEntries fills in the headers of the entries that a read is to return, and how
-// many they are.
+// selectEntries chooses the entries that a read returns, fills in everything but their data, and returns their number.
 func (l *Log) selectEntries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	count, bytes := 0, uint64(0)
 	for index := first; index <= last && l.locations.holds(index) && count < len(into); index++ {

@@ -2,34 +2,34 @@ package wal
 
 import "github.com/driftless-raft/driftless/raft"
 
-// An entryLocation is what is kept in memory of an entry: its header, and where its body is.
+// An entryLocation is what the log keeps in memory for each entry: the entry's header, and the location of its body.
 type entryLocation struct {
 	entryHeader
-	lost          bool   // the body is not what it should be
+	lost          bool   // the body is corrupt or unreadable
 	headerSegment uint32 // the segment that holds the header, 0 until it is chosen
 	segment       uint32 // the segment that holds the body
-	offset        uint32 // of the body in its segment; in its batch until that is placed
-	batch         uint64 // that brought the body since Open, 0 if it was stored earlier
+	offset        uint32 // the body's offset in its segment, or in its batch until the batch is placed
+	batch         uint64 // the sequence number of the body's batch, or 0 if the body was stored before Open
 }
 
-// entryLocations are those of the entries from first to last, in a ring.
+// entryLocations is a ring buffer with the locations of the entries from first to last.
 type entryLocations struct {
 	ring      []entryLocation // its length is a power of two
 	first     raft.Index
 	last      raft.Index
-	bytes     uint64     // of the bodies
-	lost      uint32     // how many bodies
-	firstLost raft.Index // the first of them, 0 if there is none
+	bytes     uint64     // the total size of the bodies
+	lost      uint32     // the number of lost bodies
+	firstLost raft.Index // the first entry with a lost body, or 0
 }
 
-// at is the location of an index from first to last.
+// at returns the location of an entry, whose index must be from first to last.
 func (s *entryLocations) at(index raft.Index) *entryLocation {
 	return &s.ring[uint64(index)&uint64(len(s.ring)-1)]
 }
 
 func (s *entryLocations) holds(index raft.Index) bool { return s.first <= index && index <= s.last }
 
-// restart empties the locations; the next one is of the entry after an index.
+// restart removes all locations. The next location that is pushed belongs to the entry after last.
 func (s *entryLocations) restart(last raft.Index) {
 	s.first, s.last, s.bytes, s.lost, s.firstLost = last+1, last, 0, 0, 0
 }
@@ -51,8 +51,8 @@ func (s *entryLocations) push(e entryLocation) {
 	}
 }
 
-// truncate removes the entries after an index. An earlier process may have had some
-// of which no location is known: then the next is of the entry after that index.
+// truncate removes the entries after last. During recovery, last may be below first, because the log can begin with a
+// checkpoint whose earlier entries have no locations. The next location then belongs to the entry after last.
 func (s *entryLocations) truncate(last raft.Index) {
 	for ; s.last > last && s.last >= s.first; s.last-- {
 		s.drop(s.last)

@@ -42,7 +42,7 @@ type DamageError struct {
 	Found string
 }
 
-// What a [DamageError] has found after a read error.
+// These are the values of [DamageError.Found] after a read error.
 const (
 	unreadableBlock = "a block that can't be read"
 	unreadableBytes = "bytes that can't be read"

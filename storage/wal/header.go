@@ -5,9 +5,9 @@ import (
 	"hash/crc32"
 )
 
-// The versions of the format that are read: every one that was released. The newest is written. Batches
-// of several versions follow each other in a log, so what differs between them is decided by
-// header.version. Magic, checksum, version and size stand at the same place in all of them.
+// The log reads every released version of the format, and writes the newest. One log may contain batches of several
+// versions, so decoding must depend on header.version. The magic number, the checksum, the version and the size are at
+// the same offsets in all versions.
 const (
 	oldestVersion = 1
 	newestVersion = 1
@@ -15,7 +15,7 @@ const (
 
 const (
 	magic      = 0x4c415744 // "DWAL"
-	fixedBytes = 56         // of a header, before its records
+	fixedBytes = 56         // the size of a header without its records
 
 	blockBytesMin = 512
 	blockBytesMax = 1 << 13
@@ -25,24 +25,24 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(bytes []byte) uint32 { return crc32.Checksum(bytes, castagnoli) }
 
-// A header begins a batch, and ends it: its two copies are the same and never in
-// the same block. Its records follow it and are under its checksum.
+// A header describes a batch. It is stored twice, at the start and at the end of the batch, and the two copies never
+// share a block. Each copy is followed by the batch's records, which the checksum also covers.
 type header struct {
-	checksum    uint32 // of all that follows, records included
-	headerBytes uint32 // the records included
-	salt        uint64 // of the store, which tells its bytes from those of others
-	segment     uint32 // where the batch belongs
-	offset      uint32 // likewise, in bytes
-	batchBytes  uint32 // both copies and the bodies included, a multiple of a block
+	checksum    uint32 // covers the rest of the header, and the records
+	headerBytes uint32 // the size of the header with its records
+	salt        uint64 // identifies this log, to tell its batches from those of other logs
+	segment     uint32 // the segment in which the batch belongs
+	offset      uint32 // the byte offset at which it belongs
+	batchBytes  uint32 // the size of the batch with both headers and the bodies, in whole blocks
 	bodyBytes   uint32
-	previous    uint32 // the checksum of the header before
+	previous    uint32 // the checksum of the previous batch's header
 	records     uint32
-	first       uint64 // the number of the first write in it, or of the next one
+	first       uint64 // the number of the batch's first write, or of the next write if it has none
 	version     uint16
-	blockShift  uint8 // log2 of the bytes of a block
+	blockShift  uint8 // log2 of the block size
 }
 
-// put writes the header in front of its records, which are there already.
+// put encodes the header at the start of into, which must already hold the records after the fixed part.
 func (h *header) put(into []byte) {
 	order := binary.LittleEndian
 	order.PutUint32(into[0:], magic)
@@ -61,7 +61,7 @@ func (h *header) put(into []byte) {
 	order.PutUint32(into[4:], h.checksum)
 }
 
-// A headerStatus says whether bytes are a header.
+// A headerStatus is the result of parsing a header.
 type headerStatus uint8
 
 const (
@@ -107,16 +107,15 @@ func (h *header) consistent() bool {
 		uint64(h.batchBytes) == layout(uint64(h.headerBytes), uint64(h.bodyBytes), block)
 }
 
-// bodiesOffset is where the bodies begin, counted from the first copy, and secondCopyOffset
-// where the second copy does.
+// bodiesOffset returns the offset of the bodies from the start of the batch, and secondCopyOffset returns the offset of
+// the header's second copy.
 func (h *header) bodiesOffset() uint64 {
 	return roundUp(uint64(h.headerBytes), uint64(1)<<h.blockShift)
 }
 func (h *header) secondCopyOffset() uint64 { return uint64(h.batchBytes) - h.bodiesOffset() }
 
-// layout is the size of a batch: the header, the bodies and the header again, each in
-// blocks of its own. So no block holds both a header and a body, and a copy that is
-// lost can be written again without touching anything that is good.
+// layout returns the size of a batch, which consists of the header, the bodies and the header's second copy. Each part
+// has blocks of its own, so that a damaged copy can be rewritten without touching intact data.
 func layout(headerBytes, bodyBytes, block uint64) uint64 {
 	return 2*roundUp(headerBytes, block) + roundUp(bodyBytes, block)
 }

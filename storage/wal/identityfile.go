@@ -2,16 +2,16 @@ package wal
 
 import "github.com/driftless-raft/driftless/raft"
 
-// The identity file holds the identity of the store's member. It is durable before anything
-// that the member does, and after the first segment's file. So a store that lost its log
-// differs from one that never had any: the latter has no member and never votes.
+// The identity file holds the identity of the member that owns the log. It becomes durable after the first segment's
+// file, and before any of the member's writes. An identity file without segments therefore shows that a log was lost. A
+// directory without either has no member, and never votes.
 
 const (
 	identityMagic = 0x4d415744 // "DWAM"
 	identityBytes = 32
 )
 
-// putIdentityFile is the identity file's content, twice, each in a block of its own.
+// putIdentityFile returns the contents of the identity file: two copies of the identity, each in a block of its own.
 func putIdentityFile(i *raft.Identity) []byte {
 	content := make([]byte, 0, identityBytes)
 	content = little.AppendUint32(content, identityMagic)
@@ -38,13 +38,13 @@ func parseIdentityFile(bytes []byte) (version uint32, identity raft.Identity) {
 	return 0, raft.Identity{}
 }
 
-// ensureIdentityFile writes the identity file, once a batch waits for it and the first segment is there.
+// ensureIdentityFile starts writing the identity file, once the next batch needs it and the first segment exists.
 func (l *Log) ensureIdentityFile() {
 	if l.identityBegun || l.newest == l.started || !l.at(l.started+1).needsIdentityFile {
 		return
 	}
 	if l.segment == 0 && !l.next.finished() {
-		if l.full && !l.next.begun() { // an empty store has nothing to delete, and its owner waits for this write
+		if l.full && !l.next.begun() { // an empty log can free no space, and its caller is waiting for this write
 			l.fail(&OperationError{Allocate, File{SegmentFile, 1}, ErrNoSpace})
 		}
 		return

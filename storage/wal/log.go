@@ -19,7 +19,7 @@ type Log struct {
 	executor Executor
 
 	locations      entryLocations
-	configurations []configuration // of the entries that bring one, in order
+	configurations []configuration // the configurations in the log's entries, in order
 
 	submitted uint64 // the number of the last operation
 	durable   uint64 // the number of the last durable write
@@ -30,14 +30,14 @@ type Log struct {
 	segments
 	snapshotFiles
 	identitySteps operationSequence
-	identityBegun bool              // the identity file is being written, or is there
-	repairSteps   operationSequence // of damage that recovery found
+	identityBegun bool              // the identity file exists or is being written
+	repairSteps   operationSequence // repairs the damage that recovery has found
 
-	listed []byte // what the last Entries has read
-	piece  []byte // what the last Chunk has read
+	listed []byte // the buffer for the results of Entries
+	piece  []byte // the buffer for the results of Chunk
 }
 
-// A configuration is one that an entry brought.
+// A configuration is the configuration in a log entry, with that entry's index.
 type configuration struct {
 	index raft.Index
 	raft.Configuration
@@ -107,7 +107,7 @@ func (l *Log) Room() raft.Room {
 	room.Bytes = l.options.Bytes - uint32(min(uint64(l.options.Bytes), l.locations.bytes))
 	room.Bytes = min(room.Bytes, l.options.SegmentBytes-segmentOverhead)
 	if !l.full {
-		if l.cautious > 0 { // a follower that has found space for one segment is sent all that it has missed
+		if l.cautious > 0 { // A follower that has just found space could otherwise be sent more than fits.
 			if _, inLast := l.queuedEnd(); inLast {
 				room.Bytes = uint32(min(uint64(room.Bytes), l.bytesThatFit(l.size/2)))
 			}
@@ -247,7 +247,7 @@ func (l *Log) applyMetadata(w *raft.Write, file uint64) {
 	l.forgetConfigurations()
 }
 
-// forgetConfigurations drops those of entries that are gone.
+// forgetConfigurations drops the configurations of entries that were compacted or truncated.
 func (l *Log) forgetConfigurations() {
 	kept := l.configurations[:0]
 	for i := range l.configurations {
@@ -276,7 +276,7 @@ func (l *Log) append(b *batch, entries []raft.Entry) {
 	}
 }
 
-// bytesOf is how much data entries have.
+// bytesOf returns the total size of the entries' data.
 func bytesOf(entries []raft.Entry) int {
 	bytes := 0
 	for i := range entries {
@@ -294,9 +294,8 @@ func (l *Log) push(s entryLocation, c *raft.Configuration) {
 	}
 }
 
-// repair puts a body back that was lost. It is written anew, at the end of the log:
-// what is durable is never written over, so that a crash can't make a repair worse
-// than the damage.
+// repair replaces a lost body. It appends the new body to the log instead of overwriting the damaged body, so that a
+// crash during the repair can't destroy more data.
 func (l *Log) repair(b *batch, e *raft.Entry) {
 	b.head = little.AppendUint64(b.head, uint64(e.Index))
 	b.head = putEntry(b.head, &raft.Entry{Term: e.Term, Data: e.Data}, checksum(e.Data))
@@ -311,7 +310,7 @@ func (l *Log) repair(b *batch, e *raft.Entry) {
 	b.low, b.high = min(b.low, e.Index), max(b.high, e.Index)
 }
 
-// isLostBody reports whether a body is the lost one of an entry.
+// isLostBody reports whether the entry at index has lost its body, and that body had the given term, size and checksum.
 func (l *Log) isLostBody(index raft.Index, term raft.Term, size, checksum uint32) bool {
 	if !l.locations.holds(index) {
 		return false

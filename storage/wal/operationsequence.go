@@ -29,17 +29,17 @@ func (l *Log) submitNext(c *operationSequence) {
 	}
 }
 
-// stop leaves out the operations not yet submitted.
+// stop cancels the operations that have not been submitted yet.
 func (c *operationSequence) stop() { c.steps = c.steps[:c.next] }
 
-// last is the operation under way, or the last one that was.
+// last returns the operation that was submitted last, which may still be in progress.
 func (c *operationSequence) last() *Operation { return &c.steps[max(c.next, 1)-1] }
 
 func (c *operationSequence) idle() bool     { return c.waiting == 0 }
 func (c *operationSequence) begun() bool    { return len(c.steps) > 0 }
 func (c *operationSequence) finished() bool { return c.begun() && c.next == len(c.steps) && c.idle() }
 
-// submit numbers an operation and hands it to the executor, but none once the store has failed.
+// submit numbers an operation and passes it to the executor. Once the log has failed, it only returns a number.
 func (l *Log) submit(o Operation) uint64 {
 	l.submitted++
 	o.Number = l.submitted
@@ -82,7 +82,7 @@ func (l *Log) Complete(number uint64, err error) {
 	l.advance()
 }
 
-// proceed continues a sequence. If it has failed, the store has.
+// proceed continues a sequence after an operation has completed. If the operation has failed, the log fails.
 func (l *Log) proceed(c *operationSequence, err error) {
 	if err != nil {
 		l.fail(&OperationError{c.last().Kind, c.last().File, err})
@@ -91,7 +91,7 @@ func (l *Log) proceed(c *operationSequence, err error) {
 	l.submitNext(c)
 }
 
-// fail stops the store: after an error, what is only in a cache may be lost.
+// fail stops the log permanently, because the kernel may have discarded unsynced data after an I/O error.
 func (l *Log) fail(cause error) {
 	if l.failure == raft.OK {
 		l.failure, l.cause = raft.StorageFailed, cause
@@ -110,8 +110,8 @@ func (l *Log) advance() {
 	l.remove()
 }
 
-// outOfSpace reports whether an operation has failed for lack of space. A sync of the
-// directory never does: it is for the names of all files, and the next one need not make up for it.
+// outOfSpace reports whether an operation has failed only for lack of space, which the log can survive. A failed sync
+// of the directory never counts: it concerns the names of all files, and a later sync may not make them durable.
 func outOfSpace(kind OperationKind, err error) bool {
 	return errors.Is(err, ErrNoSpace) && kind != SyncDirectory
 }

@@ -6,18 +6,18 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// checkpointRecord is the first record of a segment: what the store held when the
-// segment began, so that the segments before can go. All other records are
-// numbered writes, of the kinds that raft counts.
+// checkpointRecord is the kind of the first record in a segment. A checkpoint holds the log's metadata as of the start
+// of the segment, so that earlier segments can be deleted. Every other record is a numbered write, with a kind that
+// package raft defines.
 const checkpointRecord raft.WriteKind = 0x80
 
-// contents is what the store holds beside the entries themselves: small, so that a
-// copy of it can begin a segment.
+// contents is the log's metadata, which is everything but the entries and the snapshot's bytes. It is small enough for
+// each segment to begin with a copy.
 type contents struct {
 	identity     raft.Identity
 	hardState    raft.HardState
 	snapshot     raft.Snapshot
-	snapshotFile uint64 // the number of its file, 0 if it has no bytes
+	snapshotFile uint64 // the number of the snapshot's file, or 0 if the snapshot has no bytes
 	base         raft.Index
 	baseTerm     raft.Term
 	last         raft.Index
@@ -49,7 +49,7 @@ func putHardState(to []byte, h *raft.HardState) []byte {
 	return little.AppendUint64(to, uint64(h.Commit))
 }
 
-// putConfiguration leaves out the free slots at the end.
+// putConfiguration encodes a configuration, without its trailing free slots.
 func putConfiguration(to []byte, c *raft.Configuration) []byte {
 	count := len(c.Members)
 	for count > 0 && c.Members[count-1] == (raft.Member{}) {
@@ -85,7 +85,8 @@ func putEntry(to []byte, e *raft.Entry, checksum uint32) []byte {
 	return to
 }
 
-// putCheckpoint begins a segment; end is where the batches of the one before end.
+// putCheckpoint encodes the first record of a segment. The argument end is the offset at which the previous segment's
+// batches end.
 func putCheckpoint(to []byte, c *contents, end uint64) []byte {
 	to = append(to, uint8(checkpointRecord))
 	to = putIdentity(to, &c.identity)
@@ -98,8 +99,7 @@ func putCheckpoint(to []byte, c *contents, end uint64) []byte {
 	return little.AppendUint64(to, end)
 }
 
-// A reader takes records apart. Where there is less than it should take, it
-// returns zeros and remembers.
+// A reader decodes the fields of records. If its input is too short, it returns zeros and sets short.
 type reader struct {
 	rest  []byte
 	short bool
@@ -136,7 +136,7 @@ func (r *reader) hardState() raft.HardState {
 func (r *reader) configuration() (c raft.Configuration) {
 	count := int(r.byte())
 	if count > len(c.Members) {
-		r.short = true // of a build with more slots than this one
+		r.short = true // The record is from a build with a higher raft.MaxMembers.
 		return c
 	}
 	for i := range count {
@@ -174,16 +174,16 @@ func (r *reader) checkpoint() (c contents, end uint64) {
 // A record is a numbered write, or a checkpoint, as it was read back.
 type record struct {
 	raft.Write
-	file       uint64 // of Snapshot
+	file       uint64 // the number of the file that holds Snapshot
 	checkpoint contents
-	end        uint64 // of the segment before a checkpoint's
+	end        uint64 // in a checkpoint, the offset at which the previous segment ends
 
-	// Of the entries that a write appended from Index on, or of the one it repaired.
+	// entries holds the headers of the entries that the write appended from Index on, or of the entry that it repaired.
 	entries        []entryHeader
-	configurations []raft.Configuration // of those that bring one
+	configurations []raft.Configuration // one for each configuration change among entries
 }
 
-// parse takes the first record off and returns the rest, or false if it is none.
+// parse decodes the first record in from, and returns the remaining bytes. It returns false if the record is invalid.
 func (w *record) parse(from []byte) ([]byte, bool) {
 	r := reader{rest: from}
 	*w = record{}

@@ -59,7 +59,8 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 	return l, r.report, nil
 }
 
-// usableLimit leaves room in a log that holds more than its limit: it can't shrink before a leader has written.
+// usableLimit returns the limit that applies to a log that holds the given amount. If the log already exceeds its
+// limit, the result is higher, because the log can't be compacted until a leader has appended an entry.
 func usableLimit(limit uint32, held uint64) uint32 {
 	if held <= uint64(limit) {
 		return limit
@@ -76,18 +77,18 @@ type recovery struct {
 	segments        []uint64
 	snapshots       []uint64
 	hasIdentityFile bool
-	identity        raft.Identity // that the identity file names
+	identity        raft.Identity // the identity in the identity file
 
-	saltKnown        bool // a header was read, so the salt and the size of blocks are known
+	saltKnown        bool // a header has been read, so the salt and the block size are known
 	checkpointRead   bool
-	pending          *parsedBatch // the last batch read: whether it is the last of all decides how it is judged
-	lastBatchCorrupt bool         // the batch replayed last has lost a body
-	skipped          bool         // a whole batch lies where the segment before the last is said to end
+	pending          *parsedBatch // the batch read last, which is replayed only once it is known whether another follows
+	lastBatchCorrupt bool         // the batch that was replayed last has a lost body
+	skipped          bool         // the previous segment has a complete batch at the offset where it should end
 	overwrites       []Operation
-	rewriteIdentity  bool // the identity file is to be written again
+	rewriteIdentity  bool // the identity file is missing or damaged
 }
 
-// list sorts the files there are.
+// list lists the files by kind and number, and queues temporary files for deletion.
 func (r *recovery) list() error {
 	files, err := r.files.List()
 	if err != nil {
@@ -111,7 +112,7 @@ func (r *recovery) list() error {
 	return nil
 }
 
-// remove has a left-over file removed.
+// remove queues a leftover file for deletion, and reports it.
 func (r *recovery) remove(file File) {
 	r.log.obsolete = append(r.log.obsolete, file)
 	r.report.Removed = append(r.report.Removed, file)
@@ -121,13 +122,12 @@ func (r *recovery) remove(file File) {
 type loadedFile struct {
 	file          File
 	content       []byte
-	written       uint64   // from there on all is zero: a segment's file has all of its size from the start
-	unreadableEnd uint64   // where the last block that can't be read ends, 0 if there is none
-	unreadable    []uint64 // where each such block begins
+	written       uint64   // all bytes from this offset on are zero, because segments are preallocated
+	unreadableEnd uint64   // the end of the last unreadable block, or 0
+	unreadable    []uint64 // the offsets of the unreadable blocks
 }
 
-// load reads a whole file. What can't be read is filled with what no header begins
-// with.
+// load reads a whole file. It fills unreadable blocks with 0xff, with which no header begins.
 func (r *recovery) load(file File) (s loadedFile, _ error) {
 	s.file = file
 	size, err := r.files.Size(file)
@@ -162,14 +162,14 @@ func (r *recovery) load(file File) (s loadedFile, _ error) {
 	return s, nil
 }
 
-// filled reports whether a read has filled its slice. It may report io.EOF with the file's last byte.
+// filled reports whether a read has filled its slice. A read that ends at the file's last byte may return io.EOF.
 func filled(into []byte, n int, err error) bool {
 	return n == len(into) && (err == nil || errors.Is(err, io.EOF))
 }
 
 const fileBytesMax = 1 << 31
 
-// readIdentityFile compares the identity file with the log. One that is lost is written again.
+// readIdentityFile checks that the identity file matches the log. If the file is missing or damaged, it is rewritten.
 func (r *recovery) readIdentityFile() error {
 	l := r.log
 	file := File{Kind: IdentityFile}
@@ -188,7 +188,7 @@ func (r *recovery) readIdentityFile() error {
 	}
 	switch {
 	case l.identity == raft.Identity{}:
-		return nil // there is no identity yet: the identity file is written again
+		return nil // The log has no identity yet, and the file is written anew when it gets one.
 	case good && r.identity != l.identity:
 		return &DamageError{
 			file, 0, fmt.Sprintf("the identity of the log's owner, member %d of cluster %d", l.identity.Self.ID, l.identity.Cluster),
@@ -202,8 +202,8 @@ func (r *recovery) readIdentityFile() error {
 	return nil
 }
 
-// readSnapshot checks the bytes of the store's snapshot. What was taken before, or
-// after what the log tells of, goes once the last batch has its end marker.
+// readSnapshot verifies the snapshot that the log refers to. Other snapshot files, whether older or newer, are deleted
+// once the last batch has its end marker.
 func (r *recovery) readSnapshot() error {
 	l := r.log
 	for _, number := range r.snapshots {

@@ -14,9 +14,9 @@ type parsedBatch struct {
 	header
 	records        []byte
 	bodies         []byte
-	intactCopy     []byte // a copy of the header with its padding, if the other one is lost
-	lostCopyOffset uint64 // where that is
-	previousEnd    uint64 // where the segment before its own ends
+	intactCopy     []byte // if one copy of the header is damaged, the other copy with its padding
+	lostCopyOffset uint64 // the offset of the damaged copy
+	previousEnd    uint64 // the offset at which the previous segment ends
 }
 
 const segmentMax = 1 << 31
@@ -84,8 +84,8 @@ func (r *recovery) readSegments() error {
 	return err
 }
 
-// readSalt takes the store's salt from its first batch, before the next segment is read. A misdirected batch of
-// another store could otherwise decide where this log ends.
+// readSalt takes the log's salt from its first batch, before the next segment is read. A misdirected batch of another
+// log could otherwise decide where this log ends.
 func (r *recovery) readSalt(s *loadedFile) error {
 	if r.saltKnown {
 		return nil
@@ -98,8 +98,9 @@ func (r *recovery) readSalt(s *loadedFile) error {
 	return err
 }
 
-// checkNotTruncated returns an error if a segment's file, whose valid batches end at an offset, was cut short. No crash does
-// that: a segment has its full size before its first batch is written, and the first segment before the identity file is.
+// checkNotTruncated returns an error if a segment's file was cut short. The argument end is where its valid batches
+// end. A crash can't shorten a segment, because a segment has its full size before its first batch is written, and the
+// first segment has its full size before the identity file is written.
 func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) error {
 	size := uint64(len(s.content))
 	rest := s.content[min(end, size):]
@@ -107,7 +108,7 @@ func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) erro
 	var h header
 	if status, _ := h.parse(rest); status == goodHeader {
 		endsInBatch = h.salt == r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == end && uint64(h.batchBytes) > uint64(len(rest))
-	} else if len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic { // a part of a header
+	} else if len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic { // the file has the start of a header
 		hadFullSize = true
 	}
 	if endsInBatch || hadFullSize && (size == 0 || size%segmentUnit != 0) {
@@ -116,8 +117,8 @@ func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) erro
 	return nil
 }
 
-// checkNotRenamed returns an error if a file after the end of the log begins like another segment, which the log
-// lacks. No crash does that.
+// checkNotRenamed returns an error if a file after the end of the log holds the start of another segment, which the log
+// is missing. A crash can't cause that, so the file was renamed.
 func (r *recovery) checkNotRenamed(s *loadedFile) error {
 	l := r.log
 	var h header
@@ -130,7 +131,8 @@ func (r *recovery) checkNotRenamed(s *loadedFile) error {
 	return nil
 }
 
-// confirmedEnd is the end of the log in its last segment, without a last batch that is damaged or the only one.
+// confirmedEnd returns the end of the log in its last segment. It leaves out the last batch if that batch is damaged or
+// is the log's only batch.
 func (r *recovery) confirmedEnd(s *loadedFile) uint64 {
 	if f := r.pending; f != nil && (r.report.Batches == 1 || f.intactCopy != nil || !r.hasAllBodies(s, f)) {
 		return uint64(f.offset)
@@ -138,8 +140,9 @@ func (r *recovery) confirmedEnd(s *loadedFile) uint64 {
 	return r.log.end
 }
 
-// checkOneStore returns an error if a batch with another salt begins after an offset. The salt was taken from
-// the first header, which may be a stale block of an earlier store: the batches that seem foreign are then the real ones.
+// checkOneStore returns an error if a batch with another salt begins after the offset end. The salt comes from the
+// first header, which may be a stale block of an earlier log. In that case, the batches that seem foreign are the real
+// log.
 func (r *recovery) checkOneStore(s *loadedFile, end uint64) error {
 	for at := end + blockBytesMin; r.saltKnown && at < s.written; at += blockBytesMin {
 		var h header
@@ -153,9 +156,9 @@ func (r *recovery) checkOneStore(s *loadedFile, end uint64) error {
 	return nil
 }
 
-// checkEmptySegments returns an error if a segment with batches follows one without: the earlier one has then
-// lost its contents. Two empty segments in a row are normal after a crash between reserving one and writing to
-// the one before.
+// checkEmptySegments returns an error if one of the segments has batches, although they follow the empty segment after.
+// That segment has then lost its contents. Two empty segments in a row are normal if a crash came after the second was
+// reserved, and before the first was written to.
 func (r *recovery) checkEmptySegments(segments []uint64, after File) error {
 	for _, number := range segments {
 		s, err := r.load(File{SegmentFile, number})
@@ -173,8 +176,8 @@ func (r *recovery) checkEmptySegments(segments []uint64, after File) error {
 	return nil
 }
 
-// previousSegmentEnd returns the end of the segment before, from a segment's first batch, and
-// whether there is such a batch. Bytes after that end were torn by a crash.
+// previousSegmentEnd reads from a segment's first batch where the previous segment ends. The result follows is false if
+// the segment has no first batch. Any bytes after that end were torn by a crash.
 func (r *recovery) previousSegmentEnd(s *loadedFile) (end uint64, follows bool, err error) {
 	end = 1 << 63
 	first, err := r.batchAt(s, 0)
@@ -188,8 +191,8 @@ func (r *recovery) previousSegmentEnd(s *loadedFile) (end uint64, follows bool, 
 	return end, true, nil
 }
 
-// contiguousSegments are the segments that follow one another up to the last; those before
-// a gap were removed, but came back by a crash.
+// contiguousSegments returns the last run of segments with consecutive numbers. Segments before a gap had been deleted,
+// and a crash has undone the deletion, so they are queued for deletion again.
 func (r *recovery) contiguousSegments() []uint64 {
 	from := len(r.segments) - 1
 	for from > 0 && r.segments[from-1]+1 == r.segments[from] {
@@ -201,13 +204,12 @@ func (r *recovery) contiguousSegments() []uint64 {
 	return r.segments[from:]
 }
 
-// batchAt is the batch at an offset of a segment, by whichever copy of its header is
-// good, or nil.
+// batchAt returns the batch at an offset of a segment, or nil. It uses whichever copy of the header is intact.
 func (r *recovery) batchAt(s *loadedFile, offset uint64) (*parsedBatch, error) {
 	return r.batchByHeaderFrom(s, offset, offset)
 }
 
-// batchByHeaderFrom is batchAt without the headers before a position.
+// batchByHeaderFrom is like batchAt, but ignores the copies of headers before position.
 func (r *recovery) batchByHeaderFrom(s *loadedFile, offset, position uint64) (*parsedBatch, error) {
 	for at := position; at < s.written; at += blockBytesMin {
 		f := &parsedBatch{}
@@ -218,9 +220,9 @@ func (r *recovery) batchByHeaderFrom(s *loadedFile, offset, position uint64) (*p
 		case verdict != goodHeader || !r.belongs(f, s):
 			continue
 		case at != uint64(f.offset) && at != uint64(f.offset)+f.secondCopyOffset():
-			continue // a misdirected write: this one's other copy may be good
+			continue // This copy is a misdirected write, but the other copy may be intact.
 		case uint64(f.offset) > offset:
-			return nil, nil // a later batch: this one's header is lost, or never was
+			return nil, nil // This is a later batch, so the wanted header is lost or was never written.
 		case uint64(f.offset) != offset:
 			continue
 		}
@@ -240,7 +242,7 @@ func (r *recovery) batchByHeaderFrom(s *loadedFile, offset, position uint64) (*p
 	return nil, nil // there is none
 }
 
-// belongs reports whether a header is of this store and of this segment.
+// belongs reports whether a header belongs to this log and to this segment.
 func (r *recovery) belongs(f *parsedBatch, s *loadedFile) bool {
 	return uint64(f.segment) == s.file.Number && uint64(f.offset)+uint64(f.batchBytes) <= uint64(len(s.content)) &&
 		(!r.saltKnown || f.salt == r.log.salt && f.blockShift == r.log.blockShift)
@@ -401,8 +403,7 @@ func (r *recovery) replayRepair(w *record, f *parsedBatch, body *uint64) {
 	}
 }
 
-// checkMissingSegments looks for entries of segments that are gone although the log still needs
-// them.
+// checkMissingSegments returns an error if the log still needs entries from a segment that is missing.
 func (r *recovery) checkMissingSegments() error {
 	l := r.log
 	if l.locations.first > l.base+1 {

@@ -6,25 +6,30 @@ import (
 	"io/fs"
 )
 
-// segments are the files of the log: from the first that is needed to the one that
-// is being written, and one more for which space is reserved ahead, so that Room
-// never promises space that is not there and a sync need not grow a file.
+// segments tracks the segment files, from the oldest that is needed to the current segment, which is being written. The
+// next segment is preallocated, so that Room never promises space that the disk lacks, and a sync never has to grow a
+// file.
 type segments struct {
-	first          uint32            // the oldest that there is, 0 if there is none
-	segment        uint32            // the one being written, 0 if there is none
-	size           uint64            // its size in bytes
-	end            uint64            // where the next batch begins in it
-	prefilled      uint64            // up to where something was written to it, if only zeros
-	previousEnd    uint64            // where the batches of the one before end
-	next           operationSequence // reserves the one after it
-	full           bool              // there was no space for it, and has not been since
-	reservedBefore bool              // its space was reserved before the restart
-	nextUnerased   bool              // it may hold a torn batch that recovery has misread, which would cut off what this one takes
-	keepFirst      bool              // the identity file is there, so recovery would refuse a first segment that Create has emptied
-	retryReserve   bool              // there may be space now
-	cautious       uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
-	allowedReserve uint32            // entries that may be written all the same
-	spare          uint64            // bytes of the disk to leave free when space is reserved, 0 if unknown
+	first          uint32            // the oldest segment, or 0 if there is none
+	segment        uint32            // the current segment, or 0 if there is none
+	size           uint64            // the current segment's size in bytes
+	end            uint64            // the offset of the next batch in the current segment
+	prefilled      uint64            // the current segment has been written up to this offset, if only with zeros
+	previousEnd    uint64            // the offset at which the previous segment's batches end
+	next           operationSequence // reserves the next segment
+	full           bool              // the disk had no space for the next segment, which is still not reserved
+	reservedBefore bool              // the next segment was already reserved before the restart
+	// nextUnerased is set while the next segment may hold a torn batch that recovery did not recognize. A later
+	// recovery could accept that batch, and cut off what the current segment has gained since. So no batch is written
+	// meanwhile.
+	nextUnerased bool
+	// keepFirst is set if the identity file exists. The first segment must then not be emptied by Create, because
+	// recovery would reject it after a crash.
+	keepFirst      bool
+	retryReserve   bool   // the disk may have space again
+	cautious       uint32 // for this many more segments, Room promises only reserved space: see cautiousSegments
+	allowedReserve uint32 // the number of entries that may use the reserve: see AllowReserve
+	spare          uint64 // the bytes to leave free on the disk, or 0 for the default: see KeepFree
 
 	// foundBytes has the sizes of the segments that Open has found, since they may have been created with other options.
 	foundBytes map[File]uint64
@@ -32,19 +37,19 @@ type segments struct {
 	salt       uint64
 	blockShift uint8
 
-	obsolete []File // to be removed, one after the other
+	obsolete []File // the files that wait to be deleted, in order
 	removing uint64
 }
 
-// reserve reserves space for the next segment: not before what a crash may have torn
-// in it is gone for good, or a crash before the new file is durable brings it back.
+// reserve preallocates the next segment. It waits until recovery's repairs are durable, because they erase any torn
+// batch in that segment. Otherwise, a crash before the new file is durable could bring the torn batch back.
 func (l *Log) reserve() {
 	if l.full && !l.retryReserve || l.next.begun() || !l.repairSteps.idle() {
 		return
 	}
 	spare := cmp.Or(l.spare, l.snapshot.Size+l.locations.bytes)
 	if l.reservedBefore {
-		spare = 0 // it takes back what Create frees, or a restart on a full disk would lose that space
+		spare = 0 // Take back all the space that Create frees, or a restart on a full disk would lose it.
 	}
 	l.retryReserve, l.reservedBefore = false, false
 	file := File{SegmentFile, uint64(l.segment) + 1}
@@ -61,8 +66,8 @@ func (l *Log) reserve() {
 	l.begin(&l.next, steps...)
 }
 
-// handleReserved handles the result of a step of reserve. Lack of space is no failure while the present segment
-// suffices.
+// handleReserved handles the result of a step of reserve. A full disk does not make the log fail as long as the current
+// segment has room.
 func (l *Log) handleReserved(err error) {
 	if outOfSpace(l.next.last().Kind, err) {
 		l.full, l.next, l.cautious = true, operationSequence{}, cautiousSegments
@@ -78,8 +83,9 @@ func (l *Log) handleReserved(err error) {
 	l.full = l.full && !l.next.finished()
 }
 
-// cautiousSegments is more than a compaction usually frees on a disk that stays full. Otherwise Room counts on further
-// segments, so that a burst of writes is not refused while they are being reserved.
+// cautiousSegments is the number of segments for which Room stays cautious after the disk was full, and promises only
+// space that is already reserved. It is more than a compaction usually frees on a disk that stays full. At other times,
+// Room assumes that further segments can be reserved, so that it does not refuse a burst of writes.
 const cautiousSegments = 16
 
 // KeepFree sets how many bytes the log leaves free on the disk when it reserves space for another segment. Pass the
@@ -97,8 +103,9 @@ func (l *Log) KeepFree(bytes uint64) { l.spare = bytes }
 // a time. The default is 0, which closes the reserve.
 func (l *Log) AllowReserve(entries uint32) { l.allowedReserve = entries }
 
-// bytesThatFit is how much data fits into the last segment up to an offset, after what waits to be written. The
-// last quarter is never promised: terms, votes and compactions must be written whatever there is.
+// bytesThatFit returns how much entry data fits into the last segment below the offset limit, after the batches that
+// are waiting. Callers never offer the segment's last quarter, because terms, votes and compactions must be written
+// even on a full disk.
 func (l *Log) bytesThatFit(limit uint64) uint64 {
 	end, _ := l.queuedEnd()
 	return limit - min(limit, end+segmentOverhead)
@@ -120,8 +127,8 @@ func (l *Log) queuedEnd() (end uint64, inLast bool) {
 	return end, inLast
 }
 
-// placeBatch finds room for a batch: in this segment or in the next. It returns false as
-// long as there is none.
+// placeBatch finds room for a batch in the current segment, or else moves on to the next segment. It returns false
+// while the next segment is not reserved yet.
 func (l *Log) placeBatch(b *batch) bool {
 	block := uint64(1) << l.blockShift
 	headerBytes := uint64(fixedBytes + len(b.head))
@@ -144,14 +151,13 @@ func (l *Log) placeBatch(b *batch) bool {
 	return true
 }
 
-// prefillBytes is how many bytes are written ahead of small batches, at most: one request to most
-// volumes that are billed by requests.
+// prefillBytes is the maximum number of zeros that prefill adds to a batch. Most cloud volumes that bill by the request
+// count that many bytes as one request.
 const prefillBytes = 256 << 10
 
-// prefill adds zeros to a batch that reaches where nothing was ever written, for the next ones to be
-// written over. The first write to a block that is only reserved has the file system note that in its
-// journal, and the sync wait for it: so one sync of many does. Large batches are not worth twice the
-// bytes.
+// prefill appends zeros to a batch that extends into blocks that were never written. The first write to a preallocated
+// block makes the file system update its journal, which slows down the sync. With the zeros, one sync pays that cost
+// for many later batches. Large batches get no zeros, because writing their blocks twice would cost more than it saves.
 func (l *Log) prefill(batch []byte) []byte {
 	if l.end <= l.prefilled {
 		return batch
@@ -181,7 +187,7 @@ func (l *Log) remove() {
 
 // handleRemoved handles a finished deletion. Reserving a segment may succeed now.
 func (l *Log) handleRemoved(err error) {
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // there may have been no space to create it
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // A full disk may have kept the file from being created.
 		l.fail(&OperationError{Remove, l.obsolete[0], err})
 		return
 	}

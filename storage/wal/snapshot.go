@@ -6,28 +6,27 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A snapshotFile is a snapshot with its file: one that was taken here, or comes from the
-// leader, or is the store's. Its bytes are in the file, or, as long as they are not
-// known to be there, in pending chunks.
+// A snapshotFile is a snapshot and its file. It is either the log's current snapshot, or a snapshot that is being taken
+// or received. Bytes whose write has not completed yet are also kept in pending.
 type snapshotFile struct {
 	snapshot raft.Snapshot
-	number   uint64 // of its file
-	arrived  uint64 // bytes
-	digest   uint64 // of them
+	number   uint64 // the number of the file
+	arrived  uint64 // the number of bytes that have been added
+	digest   uint64 // the digest of those bytes
 	pending  []pendingChunk
-	storing  operationSequence // makes it durable and gives it its name
+	storing  operationSequence // syncs the file and gives it its final name
 	named    bool
 	durable  bool
-	err      error // there was no space for it
+	err      error // set if the disk had no space for the snapshot
 
-	verified       uint64 // of the bytes that were read, so many follow one another from 0 on
-	verifiedDigest uint64 // and this is their digest
+	verified       uint64 // the length of the prefix that has been read back in order
+	verifiedDigest uint64 // the digest of that prefix
 
-	retired   bool   // it is no longer the store's
-	retiredBy uint64 // the batch that replaces it, 0 if it never was the store's
+	retired   bool   // the snapshot has been replaced or abandoned
+	retiredBy uint64 // the batch that replaces it, or 0 if it was never the current snapshot
 }
 
-// A pendingChunk is bytes that an operation under way writes.
+// A pendingChunk holds the bytes of a write to a snapshot's file, until that write completes.
 type pendingChunk struct {
 	operation uint64
 	offset    uint64
@@ -37,10 +36,10 @@ type pendingChunk struct {
 // snapshotFiles are the snapshots of a log.
 type snapshotFiles struct {
 	all      []*snapshotFile
-	present  *snapshotFile // the store's, nil if it has no bytes
-	taken    *snapshotFile // put aside by TakeSnapshot
-	received *snapshotFile // being received
-	lastFile uint64        // the highest number of a file that is no segment
+	present  *snapshotFile // the current snapshot, or nil if it has no bytes
+	taken    *snapshotFile // the snapshot that TakeSnapshot or BeginSnapshot has staged
+	received *snapshotFile // the snapshot that is being received from the leader
+	lastFile uint64        // the highest number of a snapshot file or temporary file
 	pool     [][]byte
 }
 
@@ -88,8 +87,8 @@ func (l *Log) complete(m *snapshotFile) {
 	l.storeSnapshots()
 }
 
-// storeSnapshots starts what complete has prepared, once the first segment is durable. So no crash leaves
-// a snapshot without a segment, which recovery refuses.
+// storeSnapshots starts the operations that complete has prepared, once the first segment is durable. Otherwise a crash
+// could leave a snapshot without a segment, which recovery rejects.
 func (l *Log) storeSnapshots() {
 	if l.segment == 0 && !l.next.finished() {
 		return
@@ -126,10 +125,10 @@ func (l *Log) BeginSnapshot(index raft.Index, size uint64) {
 	l.taken = l.beginSnapshotFile(&raft.Snapshot{Index: index, Size: size})
 }
 
-// Bounds of a snapshot that comes in pieces.
+// These limits apply to [Log.AddSnapshot].
 const (
-	pieceBytes = 1 << 20 // about a millisecond's work
-	piecesMost = 8       // on their way to the disk
+	pieceBytes = 1 << 20 // the size of a piece, which takes about a millisecond to add
+	piecesMost = 8       // the number of pieces that may be waiting for the disk
 )
 
 // AddSnapshot appends the start of state to the snapshot that [Log.BeginSnapshot] has started, and returns the rest of
@@ -189,9 +188,8 @@ func (l *Log) Taken() (bool, error) {
 	return l.taken.durable, l.taken.err
 }
 
-// receive stores a chunk of a snapshot from the leader. A chunk that would leave a gap
-// is ignored, and the first chunk starts again: the snapshot then stays incomplete, and
-// the check of the whole fails.
+// receive stores a chunk of a snapshot from the leader. A chunk at offset 0 begins a new snapshot. A chunk that is out
+// of order discards the snapshot, so that [Log.Intact] then returns false.
 func (l *Log) receive(w *raft.Write) {
 	if w.Offset == 0 {
 		l.abandon(l.received)
@@ -205,7 +203,7 @@ func (l *Log) receive(w *raft.Write) {
 	}
 }
 
-// matches reports whether this is the whole of a snapshot, down to its bytes.
+// matches reports whether m is complete, and has the index, size and digest in s.
 func (m *snapshotFile) matches(s *raft.Snapshot) bool {
 	return m != nil && m.snapshot.Index == s.Index && m.snapshot.Digest == s.Digest &&
 		m.snapshot.Size == s.Size && m.arrived == s.Size && m.digest == s.Digest
@@ -215,7 +213,7 @@ func (m *snapshotFile) matches(s *raft.Snapshot) bool {
 // and digest in s.
 func (l *Log) Intact(s *raft.Snapshot) bool { return l.received.matches(s) && l.received.err == nil }
 
-// publish makes a snapshot the store's by a batch, which waits until the snapshot is
+// publish makes a staged snapshot the current snapshot. The batch that records this waits until the snapshot is
 // durable.
 func (l *Log) publish(b *batch, w *raft.Write, from **snapshotFile) {
 	m := *from
@@ -231,7 +229,7 @@ func (l *Log) publish(b *batch, w *raft.Write, from **snapshotFile) {
 	l.replacePresent(m)
 }
 
-// replacePresent makes a snapshot the store's, or none.
+// replacePresent retires the current snapshot, and replaces it with m, which may be nil.
 func (l *Log) replacePresent(m *snapshotFile) {
 	if before := l.present; before != nil {
 		before.retired, before.retiredBy = true, l.newest
@@ -239,7 +237,7 @@ func (l *Log) replacePresent(m *snapshotFile) {
 	l.present = m
 }
 
-// abandon gives up a snapshot that never was the store's.
+// abandon discards a staged snapshot.
 func (l *Log) abandon(m *snapshotFile) {
 	if m != nil {
 		m.retired = true
@@ -248,8 +246,8 @@ func (l *Log) abandon(m *snapshotFile) {
 	}
 }
 
-// queueObsoleteSnapshots removes the files of snapshots that nothing needs: not even the log without its
-// last batch.
+// queueObsoleteSnapshots queues the files of retired snapshots for deletion. A replaced snapshot is kept for one more
+// batch, because recovery needs it if the last batch is lost.
 func (l *Log) queueObsoleteSnapshots() {
 	kept := l.all[:0]
 	for _, m := range l.all {
@@ -275,7 +273,7 @@ func (l *Log) handleSnapshotOperation(number uint64, err error) {
 				continue
 			}
 			switch kind := Write; {
-			case err == nil || m.err != nil: // without space for its file, writes to a snapshot fail in any way
+			case err == nil || m.err != nil: // If the file could not be created, its writes may fail with any error.
 			case outOfSpace(kind, err):
 				m.err = &OperationError{kind, m.file(), err}
 			default:
@@ -303,7 +301,7 @@ func (l *Log) handleSnapshotStep(m *snapshotFile, err error) {
 	case err == nil && last.Kind == Rename:
 		m.named = true
 	}
-	if m.err != nil { // what has fitted takes space from others
+	if m.err != nil { // Delete the incomplete file, because other writes need its space.
 		m.storing.stop()
 		m.retired = m != l.present
 	}
@@ -364,7 +362,7 @@ func (m *snapshotFile) verify(bytes []byte, offset uint64) *DamageError {
 	return nil
 }
 
-// damage says that a snapshot is not what it should be.
+// damage returns the error for a corrupt or unreadable snapshot.
 func (m *snapshotFile) damage(found string) *DamageError {
 	return &DamageError{m.file(), 0, fmt.Sprintf("bytes of digest %016x, the snapshot at index %d", m.snapshot.Digest, m.snapshot.Index), found}
 }
@@ -381,9 +379,8 @@ func (l *Log) chunk(offset uint64, length uint32) ([]byte, bool) {
 	return into, l.present.read(l.files, into, from)
 }
 
-// read reads bytes of a snapshot: from the file, and over that from the pending chunks that
-// may not be there yet, which are the last ones. It reports whether all of them could
-// be read.
+// read reads bytes of a snapshot, and reports whether it got all of them. It reads the file, and then overlays the
+// pending chunks, because those last chunks may not have reached the file yet.
 func (m *snapshotFile) read(files Files, into []byte, offset uint64) bool {
 	n, err := files.ReadAt(m.file(), into, offset)
 	if err != nil && !m.named && n == 0 {
@@ -401,8 +398,8 @@ func (m *snapshotFile) read(files Files, into []byte, offset uint64) bool {
 	return whole
 }
 
-// digest continues a 64-bit FNV-1a hash over more bytes: that of storage/memory, for
-// snapshots travel between the stores. It finds accidents, not forgeries.
+// digest continues a 64-bit FNV-1a hash over more bytes. It must match the digest of storage/memory, because members
+// with different log storage exchange snapshots. It detects accidental damage, but not forgery.
 func digest(hash uint64, bytes []byte) uint64 {
 	for _, b := range bytes {
 		hash = (hash ^ uint64(b)) * 1099511628211

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// checkTail tells a torn write at the end of the log from corruption: no valid batch may follow, in this segment
-// or the next.
+// checkTail distinguishes a torn write at the end of the log from corruption. The damage is a torn write only if no
+// valid batch follows it, in this segment or the next.
 func (r *recovery) checkTail(s, next *loadedFile) error {
 	l := r.log
 	if at := r.findBatchAfter(s, l.end); at != 0 {
@@ -30,8 +30,9 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 	return r.keepOrDropLastBatch(s)
 }
 
-// checkLastHeader returns an error if the last batch is damaged, and believing its header would discard another batch.
-// No later batch confirms that header: it may be of a torn batch that was erased, and has come back.
+// checkLastHeader returns an error if the last batch is damaged, and trusting its header would discard another batch.
+// No later batch confirms that header, so it may belong to a torn batch that an earlier recovery erased, and that the
+// disk has brought back.
 func (r *recovery) checkLastHeader(s *loadedFile) error {
 	f := r.pending
 	if f == nil || f.intactCopy == nil && r.hasAllBodies(s, f) {
@@ -44,7 +45,8 @@ func (r *recovery) checkLastHeader(s *loadedFile) error {
 	return r.checkNothingHidden(s, offset, s.file, offset)
 }
 
-// hasWholeBatch reports whether a header from a position on, without a certain checksum, is of a whole batch at an offset.
+// hasWholeBatch reports whether a complete batch begins at offset. It considers only the copies of headers from
+// position on, and ignores a header whose checksum is except.
 func (r *recovery) hasWholeBatch(s *loadedFile, offset, position uint64, except uint32) bool {
 	f, _ := r.batchByHeaderFrom(s, offset, position)
 	return f != nil && f.checksum != except && r.hasAllBodies(s, f)
@@ -80,7 +82,7 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 	if l.end != 0 {
 		return nil
 	}
-	// The segment's first batch is not there, so the segment before is the last.
+	// The segment has no first batch, so the log ends in the previous segment.
 	l.segment--
 	if l.segment == 0 {
 		l.first, l.size = 0, 0
@@ -93,14 +95,15 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 	return err
 }
 
-// checkNothingHidden returns an error if a batch follows the offset where a header, in a file at a position, lets a segment end.
-// That header is then of a torn batch that was erased, and has come back: the log has continued since.
+// checkNothingHidden returns an error if a batch follows the offset end, at which a header claims that the segment
+// ends. That header then belongs to a torn batch that an earlier recovery erased and the disk has brought back, and the
+// log has grown since. The arguments file and position locate the header, for the error.
 func (r *recovery) checkNothingHidden(s *loadedFile, end uint64, file File, position uint64) error {
 	at := r.findBatchAfter(s, end)
 	if at == 0 {
 		return nil
 	}
-	if later, _ := r.batchAt(s, at); later == nil { // a value may look like a header of another version
+	if later, _ := r.batchAt(s, at); later == nil { // An entry's data may look like a header of another version.
 		return nil
 	}
 	return &DamageError{file, position, "the header of the log's last writes", fmt.Sprintf("an outdated one, since %v has a later batch at offset %d", s.file, at)}
@@ -128,7 +131,7 @@ func (r *recovery) reportTornTail(s *loadedFile, end uint64) {
 	}
 }
 
-// trimZeros is all up to the last byte that is not zero.
+// trimZeros returns content without its trailing zeros.
 func trimZeros(content []byte) []byte {
 	for len(content) >= blockBytesMin && bytes.Equal(content[len(content)-blockBytesMin:], padding[:blockBytesMin]) {
 		content = content[:len(content)-blockBytesMin]

@@ -55,7 +55,7 @@ func lockDirectory(files environment.FileSystem, path string, writing bool) (loc
 	switch {
 	case !writing && errors.Is(err, fs.ErrNotExist):
 		return held, nil
-	case outOfSpace(err) && len(held) > 0: // a server must start on a full disk, to shorten its log
+	case outOfSpace(err) && len(held) > 0: // A server must be able to start on a full disk, to compact its log.
 		return held, nil
 	case err != nil:
 		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), held.release())

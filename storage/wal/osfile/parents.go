@@ -16,7 +16,7 @@ func syncParents(files environment.FileSystem, path string) error {
 		return err
 	}
 	if resolved, err := files.EvalSymlinks(path); err == nil && resolved != path {
-		return errors.Join(syncAbove(files, resolved), syncAbove(files, path)) // a link may be new as well
+		return errors.Join(syncAbove(files, resolved), syncAbove(files, path)) // A symbolic link in the path may be new too.
 	}
 	return syncAbove(files, path)
 }
@@ -25,7 +25,7 @@ func syncAbove(files environment.FileSystem, path string) error {
 	for parent := filepath.Dir(path); parent != path; path, parent = parent, filepath.Dir(parent) {
 		handle, err := files.OpenDirectory(parent)
 		if err != nil {
-			continue // the store's user need not have the right to read it
+			continue // The server's user may lack the permission to read this directory.
 		}
 		// Other errors come from file systems that sync no directories, such as the read-only root of a container.
 		if err := errors.Join(handle.Sync(), handle.Close()); errors.Is(err, syscall.EIO) {

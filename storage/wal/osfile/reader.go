@@ -18,8 +18,8 @@ type Reader struct {
 	path  string
 	files environment.FileSystem
 	locks locks
-	cut   wal.File // the last segment that is shown, if Cut has said so
-	end   uint64   // and where it ends
+	cut   wal.File // the last segment that the reader shows, if Cut has been called
+	end   uint64   // the offset at which that segment is cut off
 }
 
 // Read opens and locks an existing directory for reading only. It returns a [*LockedError] if another process has the
@@ -64,7 +64,7 @@ func (r *Reader) List() ([]wal.File, error) {
 	}), err
 }
 
-// sizeUnit is what the size of a whole segment is a multiple of.
+// The size of a complete segment is a multiple of sizeUnit.
 const sizeUnit = 64 << 10
 
 // Size implements [wal.Files].
@@ -73,7 +73,7 @@ func (r *Reader) Size(file wal.File) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if file == r.cut { // a copy that has broken off: the rest reads as never written
+	if file == r.cut { // The file may be an incomplete copy, whose missing part reads as never written.
 		return (uint64(info.Size()) + sizeUnit - 1) / sizeUnit * sizeUnit, nil
 	}
 	return uint64(info.Size()), nil

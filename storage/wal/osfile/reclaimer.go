@@ -9,14 +9,14 @@ import (
 // A reclaimer frees the space of removed files in small steps. A snapshot makes gigabytes obsolete at once, on all
 // servers, and a disk that discards so many blocks can hold up syncs for longer than an election timeout.
 type reclaimer struct {
-	free     func() (bytes uint64, known bool) // of the disk
+	free     func() (bytes uint64, known bool) // returns the disk's free space
 	files    chan environment.File
 	stopping chan struct{}
 	stopped  chan struct{}
 }
 
 const (
-	reclaimBytes = 1 << 20 // in one step
+	reclaimBytes = 1 << 20 // the space that one step frees
 	reclaimPause = 10 * time.Millisecond
 	// reclaimFilesMax is how many files may wait, each with a descriptor. Further ones are freed at once.
 	reclaimFilesMax = 32
@@ -41,7 +41,8 @@ func (r *reclaimer) accepts(file environment.File) bool {
 	return err == nil && len(r.files) < reclaimFilesMax && r.canWait(info.Size()) && file.IsLastReference()
 }
 
-// canWait reports whether so many bytes take more than a step, and the disk is far from needing them.
+// canWait reports whether a file of the given size takes more than one step to free, and the disk has plenty of space
+// without it.
 func (r *reclaimer) canWait(size int64) bool {
 	free, known := r.free()
 	return size > reclaimBytes && known && free > 1<<30+4*uint64(size)

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// mayBeHeld reports whether an error is what another program causes by holding a name.
+// mayBeHeld reports whether another program's use of the file can have caused an error.
 func mayBeHeld(err error) bool {
 	return errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.ETXTBSY)
 }

@@ -36,8 +36,8 @@ type Completion struct {
 	Measured bool
 }
 
-// Operations that may wait on the way to the worker, and completions on the way back.
-// A log has few under way; beyond that Submit waits for the disk.
+// underWayMax is how many operations may wait for the worker. A log normally has only a few operations in progress. If
+// the queue is full, Submit blocks until the disk has caught up.
 const underWayMax = 1024
 
 // NewWorker starts a worker that performs operations on d. Call [Worker.Stop] to end its goroutine. Give each log its
@@ -58,7 +58,7 @@ func (w *Worker) work() {
 	for o := range w.waiting {
 		completed = append(completed, w.execute(reclaimer, &o))
 		if o.Kind == wal.Write && completed[len(completed)-1].Err == nil && len(w.waiting) > 0 {
-			continue // reported with the sync that follows: the owner wakes up once
+			continue // The result is reported with the following sync, so that the log's goroutine wakes up only once.
 		}
 		for _, done := range completed {
 			w.done <- done
