@@ -12,7 +12,7 @@ func (n *Node) apply() {
 		switch {
 		case snapshot != nil:
 			n.loadSnapshot(snapshot)
-		case count == 0: // or the store has failed, which the driver will notice
+		case count == 0: // Nothing is left to apply, or the store has failed, which the driver will notice.
 			return
 		}
 		for i := range n.batch[:count] {

@@ -29,8 +29,8 @@ func (n *Node) AutoBootstrap(tag uint32, identity *raft.Identity, c *raft.Config
 	}
 }
 
-// askFounders asks the founders that have not answered for their terms. The question is a
-// OldCopyCheck and the answer an OldCopyCheckReply, both with Probe and the nonce as Offset.
+// askFounders asks each initial member that has not responded yet for its term. The request is an OldCopyCheck and the
+// response is an OldCopyCheckReply. Both have Probe set, and carry the nonce in Offset.
 func (n *Node) askFounders() {
 	a := &n.pending
 	for slot := range a.configuration.Members {
@@ -41,7 +41,8 @@ func (n *Node) askFounders() {
 	}
 }
 
-// receiveFromFounder answers a founder's question, or takes an answer.
+// receiveFromFounder handles a request of [Node.askFounders] from another initial member, or a response to its own
+// request.
 //
 //go:noinline
 func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
@@ -51,7 +52,7 @@ func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
 	case m.Kind == wire.OldCopyCheck:
 		m.Kind, m.Term = wire.OldCopyCheckReply, term
 		n.sendAs(self, m.From)
-	case a.unanswered == 0 || m.Offset != a.nonce: // an answer from before a wipe proves nothing
+	case a.unanswered == 0 || m.Offset != a.nonce: // A response from before this board was erased proves nothing.
 	case m.Term != 0:
 		n.refusePending(ClusterExists)
 	default:

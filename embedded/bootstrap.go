@@ -15,7 +15,7 @@ import (
 type pendingIdentity struct {
 	tag           uint32
 	unanswered    raft.MemberSet // the founders that [Node.AutoBootstrap] waits for
-	nonce         uint64         // of its questions
+	nonce         uint64         // identifies the responses to AutoBootstrap's requests
 	until         raft.Instant   // end of the listening period, or the next question; 0 if no request is pending
 	identity      raft.Identity
 	bootstrap     bool // false for a join

@@ -21,18 +21,18 @@ import (
 type Caller struct {
 	node       *Node
 	table      session.Machine
-	request    []byte // the header of a command, and then a command or a question
-	tableBytes int    // that full sessions add to a snapshot
+	request    []byte // room for a command's header, followed by the command or query
+	tableBytes int    // the bytes that the sessions add to a snapshot when they are all full
 	answer     Answer
 	stage      callStage
-	length     int // of the command or the question
+	length     int // the length of the command or query
 	isSent     bool
 	sendAt     raft.Instant
-	leader     raft.Member // to whom it was last sent
+	leader     raft.Member // the leader to which the request was last sent
 	point      raft.ReadPoint
 
 	greeting          [greetingBytes]byte
-	session, sequence uint64 // of the next command; the session is 0 until the greeting is applied
+	session, sequence uint64 // for the next command; the session is 0 until the greeting is applied
 }
 
 type callStage uint8
@@ -44,15 +44,17 @@ const (
 	answered
 )
 
-// The table has a session for each slot of the configuration from the start, so none ever ends. A command's sequence
-// number is the index of the last entry that has answered its board. After a start, that is a greeting with a random
-// number. So sequence numbers rise through power failures and replacements, without being stored.
+// The session table has one session for each slot of the configuration from the start, so no session is ever evicted. A
+// command's sequence number is the log index of the board's previous command. After a restart, the board first proposes
+// a greeting, which is an entry with a random number, and uses that entry's index. Sequence numbers therefore keep
+// rising through power failures and replacements, without being stored. A command and a greeting have these formats:
 //
 //	callMark, a command of package session
 //	callMark, 0, the member (8 bytes), a random number (8 bytes)
 //
-// A snapshot is callMark, a length (4 bytes), the table's snapshot, and zeros for what the sessions may yet keep. So a
-// node that lacks room for full sessions refuses to start.
+// A snapshot consists of callMark, a length (4 bytes), the table's snapshot, and zeros that pad it to the size that it
+// has when all sessions are full. A node without room for that size therefore refuses to start, instead of failing
+// later.
 const (
 	callMark          = 0xc5e5_5ed7
 	markBytes         = 4
@@ -97,7 +99,7 @@ func (c *Caller) begin(stage callStage, request []byte) bool {
 		return false
 	}
 	c.stage, c.length, c.isSent, c.sendAt = stage, len(request), false, 0
-	copy(c.request[CallHeaderBytes:], request) // Poll refuses a longer one.
+	copy(c.request[CallHeaderBytes:], request) // Poll refuses a request that did not fit.
 	return true
 }
 
@@ -157,7 +159,7 @@ func (c *Caller) Poll(now raft.Instant) raft.Instant {
 
 func (c *Caller) send() {
 	switch n := c.node; {
-	case c.stage == asking && c.isSent: // The core repeats it.
+	case c.stage == asking && c.isSent: // The core retries the read by itself.
 	case c.stage == asking:
 		point, refusal := n.driver.Read(raft.Linearizable)
 		c.point, c.isSent = point, refusal.Code == raft.OK
@@ -165,7 +167,7 @@ func (c *Caller) send() {
 	case c.session == 0:
 		c.greet()
 	case c.session != c.ownSession():
-		if _, index := n.driver.Node().Configuration(); index <= n.driver.Node().Commit() { // Else it may be undone.
+		if _, index := n.driver.Node().Configuration(); index <= n.driver.Node().Commit() { // An uncommitted change may be undone.
 			c.loseSession()
 		}
 	default:
@@ -184,7 +186,7 @@ func (c *Caller) greet() {
 	c.node.Submit(c.greeting[:])
 }
 
-// ownSession returns 0 if the board is no member.
+// ownSession returns the ID of this board's session, which follows from its slot, or 0 if the board is not a member.
 func (c *Caller) ownSession() uint64 {
 	core := c.node.driver.Node()
 	configuration, _ := core.Configuration()
@@ -196,7 +198,7 @@ func (c *Caller) ownSession() uint64 {
 	return 0
 }
 
-// loseSession gives up one that may be another board's by now.
+// loseSession gives up the session, because its slot may belong to another board by now.
 func (c *Caller) loseSession() {
 	c.session, c.greeting[0] = 0, 0
 	if c.isSent {
@@ -213,7 +215,7 @@ func (c *Caller) Apply(index raft.Index, command []byte) []byte {
 	if c.session == 0 && [greetingBytes]byte(command) == c.greeting {
 		c.session, c.sequence, c.sendAt = c.ownSession(), uint64(index), 0
 	}
-	response := c.table.Apply(index, command[markBytes:]) // It refuses a greeting.
+	response := c.table.Apply(index, command[markBytes:]) // The table rejects a greeting, which has no other effect.
 	id, sequence, _, _ := session.ParseCommand(command[markBytes:])
 	if c.stage != calling || !c.isSent || id != c.session || sequence != c.sequence {
 		return response
@@ -260,7 +262,8 @@ func (c *Caller) Load(from []byte) statemachine.Damage {
 	return c.table.Wrapped().Load(from)
 }
 
-// programsCommand returns an entry's command without what a Caller has added. A greeting has none.
+// programsCommand returns the application's command in an entry, without the header that a Caller has added. A greeting
+// holds no command.
 func programsCommand(entry []byte) (command []byte, isGreeting bool) {
 	if !isMarked(entry) {
 		return entry, false

@@ -18,11 +18,11 @@ type Output struct {
 	// Hold is how long the board may drive the output after MayDrive has returned true. A shorter Hold lets another
 	// board take over sooner. Call MayDrive again after about half of Hold.
 	Hold  raft.Duration
-	term  raft.Term // in which this board was seen to lead
+	term  raft.Term // the term in which MayDrive last saw this board lead
 	since raft.Instant
 
-	retryAt raft.Instant // of a transfer that has failed
-	target  uint32       // the slot that was last tried
+	retryAt raft.Instant // when to retry a leadership transfer that has failed
+	target  uint32       // the slot of the voter that was tried last
 }
 
 // MayDrive reports whether the board may drive the output for Hold. If so, the board's state machine has applied every
@@ -50,12 +50,13 @@ func (o *Output) MayDrive(n *Node) bool {
 	return refusal.Code == raft.OK && n.driver.Resolve(&point) == raft.ReadReady && raft.Duration(now-o.since) > o.takeoverDelay(n)
 }
 
-// repeatHandover ends a term in which no board can drive any more. Once a leader has told a peer to campaign, that
-// message may arrive at any later time, so the core grants no lease even if the transfer fails (§6.4.1). A healthy
-// cluster has no other reason to begin a new term.
+// repeatHandover retries a failed leadership transfer, to end a term in which no board can drive the output. Once a
+// leader has sent TimeoutNow, that message may arrive at any later time, so the core grants no more leases even if the
+// transfer fails (§6.4.1). A healthy cluster would otherwise stay in that term forever.
 //
-// It goes by that message, and not by the missing lease: a slow network denies leases too, and elections would only make
-// it slower. The voters take turns, because one that answers may still be unable to campaign.
+// The trigger is the sent TimeoutNow, and not the missing lease, because a slow network denies leases too, and
+// elections would only make it slower. The voters are tried in turn, because a voter that responds may still be unable
+// to campaign.
 func (o *Output) repeatHandover(n *Node, now raft.Instant) {
 	hasHandedOver := n.handedOverIn == o.term
 	if hasHandedOver && now < o.retryAt {

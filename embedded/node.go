@@ -95,9 +95,9 @@ type Node struct {
 	stopped      Reason // why the core is not started or no longer used; see [Node.reason]
 	oversized    bool   // the last snapshot did not fit
 	applied      raft.Index
-	handedOverIn raft.Term    // the last in which the core has told a peer to campaign
+	handedOverIn raft.Term    // the last term in which the core sent TimeoutNow
 	snapshotAt   raft.Instant // earliest time of the next automatic snapshot
-	cell         int          // bytes for each applied entry that is remembered
+	cell         int          // the bytes that are kept of each recently applied entry
 	counts       Counts
 	pending      pendingIdentity
 	deps         Dependencies
@@ -390,7 +390,7 @@ func (n *Node) reason() Reason {
 // identity, or to replace a board.
 func (n *Node) running() bool { return n.reason() == OK }
 
-// stop ends the use of a core that could go on.
+// stop stops the node for a reason of its own, although the core could continue.
 func (n *Node) stop(reason Reason) {
 	n.stopped = reason
 	n.abandonRequests()

@@ -30,7 +30,7 @@ const HistoryBytes = uint32(unsafe.Sizeof(storedHistory{}))
 // stores. It is stored in memory layout, so every field has the same size
 // on all machines.
 type storedHistory struct {
-	outdated uint64 // not 0: a peer remembers what this store lacks
+	outdated uint64 // nonzero once a peer has shown that this store is an old copy
 	boots    [8]oldcopy.Boot
 	peers    [raft.MaxMembers]peerStore // by slot
 }
@@ -45,10 +45,10 @@ type peerStore struct {
 // from a later boot until it has checked itself against those values. The node
 // asks them during its first election timeout, when the core grants no votes.
 type oldCopyCheck struct {
-	own         oldcopy.History    // of this store; without a HistoryStore it has none
+	own         oldcopy.History    // this store's history, which is empty without a HistoryStore
 	claimed     oldcopy.PeerRecord // this store's state as last sent to the peers
-	term        raft.Term          // of the store when the boot began
-	last        raft.Index         // its last entry then
+	term        raft.Term          // the store's term when this boot began
+	last        raft.Index         // the store's last index when this boot began
 	startupEnds raft.Instant       // until then, claims repeat every heartbeat
 	claimAt     raft.Instant       // earliest time of the next claim
 }
@@ -146,7 +146,9 @@ const (
 // sendPeerRecord sends this store's state (a claim), or in reply what is remembered of the peer's.
 func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *oldcopy.PeerRecord, remembered raft.Instant) {
 	if _, failure := n.deps.Store.Durable(); failure != raft.OK {
-		return // the boot, the term or the committed entries may not be stored, and peers would miss them after a restart
+		// The boot, the term or the committed entries may not be durable. If peers recorded them, the store would look
+		// like an old copy after a restart.
+		return
 	}
 	m := &n.frame.Message
 	*m = raft.Message{}
@@ -163,14 +165,14 @@ func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *oldc
 func (n *Node) acceptsSender(bootID uint32, ofStores bool) bool {
 	m, self := &n.frame.Message, &n.stored.Identity
 	if m.Cluster != self.Cluster || m.To != self.Self {
-		return !ofStores // the core refuses it with a reason
+		return !ofStores // The core rejects a misaddressed Raft message, with a reason.
 	}
 	if m.Kind == wire.OldCopyCheckReply {
 		n.comparePeerRecord(m)
 		return false
 	}
 	p := n.peer(m.From)
-	if p == nil { // its vote does not count here
+	if p == nil { // The sender is not a member, so its vote does not count here.
 		return !ofStores
 	}
 	if bootID != 0 && uint64(bootID) != p.Generation.BootID {
@@ -188,7 +190,8 @@ func (n *Node) acceptsSender(bootID uint32, ofStores bool) bool {
 		p.Term = max(p.Term, m.Term)
 	}
 	p.Index = max(p.Index, m.Commit)
-	return !ofStores && (!m.Force || n.deps.Clock.Now() >= n.oldCopyCheck.startupEnds) // else this board might vote too early
+	// A forced message, as in a leadership transfer, could make this board vote before its check has ended.
+	return !ofStores && (!m.Force || n.deps.Clock.Now() >= n.oldCopyCheck.startupEnds)
 }
 
 // comparePeerRecord compares this store with a peer's record of it. The node stops
@@ -204,9 +207,10 @@ func (n *Node) comparePeerRecord(m *raft.Message) {
 	}
 }
 
-// explainDivergence names the cause if the core has just stopped because its store is an old copy. The leader's
-// heartbeat often arrives before any peer's record, and a stopped node can't ask for one. But a heartbeat commits only
-// what this member has acknowledged, so one that goes beyond the log proves as much as a record.
+// explainDivergence reports an old copy as the cause if the core has just stopped because of one. The leader's
+// heartbeat often arrives before any peer's record of this store, and a stopped node can't ask for a record. But a
+// heartbeat commits only entries that this member has acknowledged, so a commit index beyond the log proves that the
+// store is an old copy.
 func (n *Node) explainDivergence() {
 	m, core := &n.frame.Message, n.driver.Node()
 	if n.deps.HistoryStore != nil && core.Stopped() == raft.Diverged && m.Kind == raft.Heartbeat && m.Commit > core.Last() {

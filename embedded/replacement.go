@@ -29,11 +29,11 @@ type replacement struct {
 	reason              Reason // why the command is not done yet
 	nonce               uint64
 	nextRoundAt, endsAt raft.Instant
-	untouched           raft.ID // a newcomer that was a voter already, until the shell has said so
+	untouched           raft.ID // a newcomer that was already a voter, until the shell has reported that
 
 	// The newcomer's state.
 	self  raft.Identity // set by [Node.StandBy]
-	isNew bool          // it has joined since its start, and knows of no committed configuration with itself
+	isNew bool          // it has joined since it started, and has seen no committed configuration that includes it
 
 	// The leader's state.
 	heardAt [raft.MaxMembers]raft.Instant // by slot
@@ -43,7 +43,7 @@ type replacement struct {
 	message replacementMessage
 }
 
-// replacementTimeout is after how many nanoseconds the requester gives up.
+// replacementTimeout is the time after which the requester gives up, in nanoseconds.
 const replacementTimeout = 60_000_000_000
 
 // StandBy gives a node the cluster ID and the member ID under which [Node.Replace] can reach it while its log storage
@@ -69,7 +69,7 @@ func (n *Node) Replace(tag uint32, id raft.ID) {
 	case n.knownIdentity().Cluster == 0:
 		n.refuse(tag, Reason(raft.EmptyStore))
 	default:
-		n.endReplacement(Unknown) // An earlier one may have had the wrong ID.
+		n.endReplacement(Unknown) // A pending command may have had the wrong ID, so the new command replaces it.
 		r.newcomer, r.tag, r.reason, r.nonce = id, tag, NoAnswer, uint64(n.deps.Clock.Jitter(1<<63))
 		r.nextRoundAt, r.endsAt = 0, n.deps.Clock.Now()+replacementTimeout
 	}
@@ -95,8 +95,8 @@ func (n *Node) endReplacement(outcome Outcome) {
 	}
 }
 
-// requestReplacement begins a round if one is due, and returns when the next is due. An erased board knows no leader,
-// and a learner perhaps a former one. So all IDs are asked.
+// requestReplacement begins a round if one is due, and returns when the next is due. It sends the request to all IDs,
+// because an erased board knows no leader, and a learner may know only a former leader.
 //
 //go:noinline
 func (n *Node) requestReplacement(now raft.Instant) raft.Instant {
@@ -186,13 +186,13 @@ func (n *Node) advanceRound(m *replacementMessage) raft.ID {
 	return 0
 }
 
-// joinIfErased gives an erased newcomer a new incarnation, and stores it. The two clocks make the incarnation differ
-// even if the board draws the same numbers after each start.
+// joinIfErased gives an erased newcomer a new incarnation, and stores it. The incarnation includes this board's time
+// and the leader's, so that it differs even if the board draws the same random numbers after each start.
 func (n *Node) joinIfErased(leaderTime raft.Instant) {
 	if n.reason() != Reason(raft.EmptyStore) {
 		return
 	}
-	const foundersMax = 0xff // Incarnations that people choose stay below.
+	const foundersMax = 0xff // Incarnations that people choose by hand are at most this.
 	self := &n.replacement.self
 	drawn := uint32(n.deps.Clock.Jitter(1<<32)) + uint32(leaderTime) + uint32(n.deps.Clock.Now())
 	self.Self.Incarnation = max(drawn, foundersMax+1)
@@ -213,7 +213,7 @@ func (n *Node) mayHaveBeenMember() bool {
 // takeOffer has the leader take the next step. It returns OK, or why the newcomer is no voter yet.
 func (n *Node) takeOffer(offer *replacementMessage) (reason Reason, isRefused bool) {
 	if offer.reason != OK {
-		return offer.reason, offer.reason == StoreOutdated // Any other reason may pass, if only with a restart.
+		return offer.reason, offer.reason == StoreOutdated // Any other reason may go away, if only after a restart.
 	}
 	core, next := n.driver.Node(), &n.replacement.next
 	present, index := core.Configuration()
@@ -269,7 +269,7 @@ func (n *Node) takeResult(result *replacementMessage, members *raft.Configuratio
 	isFirstResult := r.reason == NoAnswer
 	r.reason = result.reason
 	if r.reason == OK && r.newcomer == self.ID && members.Find(self) == 0 {
-		r.reason = SameID // The voter is another board, unless this one lags.
+		r.reason = SameID // Another board with this ID is the voter, unless this board's log is behind.
 	}
 	switch {
 	case r.reason == OK:

@@ -5,7 +5,7 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// The kinds of a [replacementMessage], in the order of a round. The numbers are sent.
+// These are the kinds of a [replacementMessage], in the order of a round. Their numbers are part of the protocol.
 const (
 	replaceRequest = 1 + iota
 	replaceInvite

@@ -125,8 +125,8 @@ type RequestSlot struct {
 	tag      uint32
 	index    raft.Index // of a proposal
 	term     raft.Term
-	point    raft.ReadPoint // of a read
-	length   uint32         // of its question
+	point    raft.ReadPoint // the read point of a read
+	length   uint32         // the length of a read's query
 	question [QuestionBytes]byte
 }
 
@@ -287,7 +287,8 @@ func (n *Node) answerResolved() {
 func (n *Node) checkProposal(slot *RequestSlot) {
 	core := n.driver.Node()
 	fate := core.Fate(slot.index, slot.term)
-	// Terms only rise along a log. A quiet cluster might never fill the proposal's index.
+	// Once an entry of a later term is committed, the proposal can never be, because terms only rise along a log. Don't
+	// wait for another entry at the proposal's index, which an idle cluster might never append.
 	if fate == raft.Pending && core.Term() > slot.term && core.Fate(core.Commit(), core.Term()) == raft.Committed {
 		fate = raft.Superseded
 	}

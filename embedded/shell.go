@@ -76,9 +76,9 @@ type Shell struct {
 
 	line    [LineBytes]byte
 	length  int
-	refusal string // why the line will be discarded, if it will
+	refusal string // why the line will be discarded, or ""
 
-	rest          []byte // of the line, not yet read
+	rest          []byte // the part of the line that has not been parsed yet
 	body          [LineBytes / 2]byte
 	digits        [20]byte
 	status        Status
@@ -90,7 +90,7 @@ type Shell struct {
 	extension ShellExtension
 	leads     raft.Term // the last announced term of leadership; 0 if not leading
 	oversized bool      // a snapshot that does not fit was announced
-	stopped   Reason    // the node's reason, as far as the console knows it
+	stopped   Reason    // the reason for the node's stop that the console has last shown
 }
 
 // A ShellExtension extends a [Shell] with text commands for the application's state machine, and with metrics.
@@ -253,7 +253,7 @@ func (s *Shell) execute() {
 		s.printStats(tag)
 	case "help":
 		s.printHelp(tag)
-	default: // A program may have had its own command of that name first.
+	default: // The application's commands come first, because it may have its own command named replace.
 		understood = s.request(tag, line) || word == "replace" && s.replace(tag)
 	}
 	if !understood {
@@ -290,7 +290,7 @@ func (s *Shell) bootstrap(tag uint32) bool {
 }
 
 func (s *Shell) join(tag uint32) bool {
-	if !s.parseIdentity() || s.parseWord() != "" { // else 3/1A would be taken for 3/1
+	if !s.parseIdentity() || s.parseWord() != "" { // Otherwise 3/1A would be read as 3/1.
 		return false
 	}
 	s.node.CheckAndJoin(tag, &s.identity)

@@ -23,9 +23,9 @@ func (n *Node) Submit(command []byte) {
 	}
 }
 
-// receiveSubmitted proposes a peer's command, and reports whether the frame was one. It
-// travels as an Append of term 0, which no leader sends. Only a leader accepts it, so it
-// cannot circle.
+// receiveSubmitted proposes a command that a peer has submitted, and reports whether the frame held such a command. The
+// command travels as an Append of term 0, which no leader sends. A board that does not lead drops it instead of
+// forwarding it, so it can't circulate.
 func (n *Node) receiveSubmitted() bool {
 	m, entries := &n.frame.Message, n.frame.Payload.Entries
 	if m.Kind != raft.Append || m.Term != 0 || len(entries) != 1 || entries[0].Kind != raft.Command {
@@ -35,7 +35,7 @@ func (n *Node) receiveSubmitted() bool {
 		return false
 	}
 	members, _ := n.driver.Node().Configuration()
-	if members.Find(m.From) != 0 { // a removed board's is dropped: term 0 would stop the core
+	if members.Find(m.From) != 0 { // A non-member's command is dropped here, because term 0 would stop the core.
 		_, _, _ = n.driver.Propose(entries)
 	}
 	return true

@@ -47,12 +47,13 @@ func StartProgram(b *Board, p *Program) {
 	settings.StallTimeout = 20 * settings.ElectionTimeout
 	deps.Clock, deps.Store, deps.Link, deps.Transport = glue{}, board.Log, link{}, glue{}
 	deps.Machine, deps.Client, deps.HistoryStore, deps.Flash = program.Machine, glue{}, nil, nil
-	room := len(program.Snapshot) // for a snapshot, in the log too
+	room := len(program.Snapshot) // the largest snapshot that fits both the buffer and the log
 	switch board.Log.(type) {
 	case embedded.StoreIn[inFlash, *nor.Log]:
 		deps.HistoryStore, deps.Flash = historyStore{}, inFlash{}
 		room = min(room, flashSnapshotBytes)
-		board.Seed += flash.Sequence() << 32 // else starts with one Seed number their reads and boots alike
+		// Otherwise two starts with the same Seed would give their reads and their boots the same numbers.
+		board.Seed += flash.Sequence() << 32
 	case embedded.StoreIn[inRAM, *memory.Blocks]:
 		room = min(room, StateBytes)
 	}

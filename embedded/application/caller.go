@@ -41,7 +41,8 @@ func initCaller() {
 	program.Machine, pollCaller = callerGlue{}, wakeAtAnswer
 }
 
-// wakeAtAnswer polls the caller. An answer that comes with an entry wakes the task anyway.
+// wakeAtAnswer polls the caller, and wakes the program's task if that completes the request. A response that arrives
+// with an applied entry wakes the task anyway.
 func wakeAtAnswer(now raft.Instant) raft.Instant {
 	before := caller.IsAnswered()
 	deadline := caller.Poll(now)
@@ -51,7 +52,7 @@ func wakeAtAnswer(now raft.Instant) raft.Instant {
 	return deadline
 }
 
-// callerGlue is the caller as a machine.
+// callerGlue presents the caller as the node's state machine.
 type callerGlue struct{}
 
 // Apply implements [statemachine.Machine].

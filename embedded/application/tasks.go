@@ -74,7 +74,7 @@ func (p taskID) Poll(now raft.Instant) raft.Instant {
 
 // driveRelays outputs the machine's relay state if this board holds the lease.
 func driveRelays() raft.Instant {
-	now, hold := board.Processor.Now(), raft.Instant(board.Timing.Hold) // an earlier task may have erased
+	now, hold := board.Processor.Now(), raft.Instant(board.Timing.Hold) // An earlier task may have waited for an erase.
 	may := output.MayDrive(&node)
 	executor.Wake(nodeTask)
 	lastRelays = wantedRelays()

@@ -17,8 +17,8 @@ type Timing struct {
 	LateRelease raft.Duration
 }
 
-// programsInStall is how many program operations count beside an erase. A snapshot of
-// StateBytes and the start of a sector take about 55.
+// programsInStall is the number of flash program operations that a stall includes in addition to one erase. Writing a
+// snapshot of StateBytes and starting a sector take about 55.
 const programsInStall = 64
 
 // TimingFor returns the timeouts for a board whose flash takes at most erase to erase a sector, and at most program to

@@ -24,7 +24,7 @@ func (b *Board) Cut() error {
 // A FlashWrite is one of the two ways to change a flash.
 type FlashWrite string
 
-// The functions of embedded/drivers/smartfusion2 that do it.
+// These are the kinds of write. Each value names the function of embedded/drivers/smartfusion2 that performs the write.
 const (
 	Programming FlashWrite = "program" // clears bits within a page
 	Erasing     FlashWrite = "erase"   // sets all bits of a sector

@@ -173,7 +173,8 @@ func (c *Cluster) wake() (bool, error) {
 	return false, nil
 }
 
-// findServer finds a server that is up, or down.
+// findServer returns the server with a number. It returns an error unless the server is up or down as the caller
+// expects.
 func (c *Cluster) findServer(number int, up bool) (*serverSlot, error) {
 	p := c.servers[number-1]
 	if p.up != up {

@@ -136,7 +136,7 @@ func members(c *raft.Configuration, set raft.MemberSet) []contract.Member {
 
 var errUnreachable = errors.New("down or paused")
 
-// reachable finds a server that answers. There is none of number 0.
+// reachable returns the server with a number, or errUnreachable if that server is down or paused, or the number is 0.
 func (c *Cluster) reachable(number int) (*serverSlot, error) {
 	if number < 1 || !c.servers[number-1].up || c.servers[number-1].paused {
 		return nil, errUnreachable

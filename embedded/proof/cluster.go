@@ -16,9 +16,9 @@ const (
 	millisecond = 1_000_000
 )
 
-// glue implements a board's dependencies, by its number. TinyGo describes each type that is put
-// into an interface, and all types in it, in flash: of *board or *memory.Blocks
-// that would take 10 KB, of a number it takes a few bytes.
+// glue implements the dependencies of the board with that number. It is a number because TinyGo stores in flash a
+// description of each type that is put into an interface, and of all types within it. For *board or *memory.Blocks,
+// that description would take 10 KB.
 type glue uint8
 
 // board is one server with its dependencies, its state machine and its store's memory.

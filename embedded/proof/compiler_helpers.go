@@ -13,7 +13,7 @@ func arithmeticTrace() digest {
 		a, b := r.next()>>(r.next()&63), r.next()>>(r.next()&63)|1
 		shift := r.next() % 70 // some are beyond the last bit
 		d.add(a / b)
-		d.add(b % (a | 1)) // of other operands: a%b is made from a/b
+		d.add(b % (a | 1)) // The operands differ from those above, because a%b would be computed from a/b.
 		d.add(a << shift)
 		d.add(a >> shift)
 

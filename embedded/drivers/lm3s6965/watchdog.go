@@ -11,8 +11,7 @@ const (
 	watchdogCounts = 1 << 0
 	watchdogResets = 1 << 1
 
-	// watchdogClocks are four seconds. Once they are over it counts them again, and then
-	// resets the processor.
+	// watchdogClocks is four seconds. The watchdog resets the processor when it has counted down from this value twice.
 	watchdogClocks = 4_000_000_000 / nanosecondsPerClock
 )
 

@@ -19,9 +19,9 @@ var (
 	members [1<<idPins - 1]raft.Member
 )
 
-// cluster is the cluster's number in hexadecimal, as the shell writes it. The builder sets
-// it with -ldflags -X. Boards with equal numbers take each other for members, so a used
-// board from another installation could stop healthy ones as older copies.
+// cluster is the cluster ID in hexadecimal, as the shell prints it. The build sets it with -ldflags -X. Boards with the
+// same cluster ID treat each other as members, so a used board from another installation could make healthy boards stop
+// as old copies.
 var cluster string
 
 // Board initializes the chip, opens the log in flash, and returns the drivers for [application.RunProgram]. Call it
@@ -51,7 +51,7 @@ func Board() *application.Board {
 // A larger snapshot takes longer to write, so BoardWithLogSizes increases the timeouts accordingly. All boards of a
 // cluster must use the same sizes.
 func BoardWithLogSizes(m *nor.Memory) *application.Board {
-	const snapshotBytesInSector = 11 * 256 // pieces with their headers, beside the log's own records
+	const snapshotBytesInSector = 11 * 256 // what fits beside the pieces' headers and the log's own records
 	startChip()
 	b := assemble(application.FlashLogWithSizes(flash{}, m))
 	rest := raft.Duration(max(m.SnapshotBytes, 1) - 1)
@@ -110,7 +110,7 @@ func setIdentity(id uint32) {
 
 func setTiming(erase, program raft.Duration) {
 	board.Timing = application.TimingFor(erase, program)
-	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
+	board.Timing.LateRelease = 0 // The PIO releases the relays on time, without an interrupt.
 }
 
 // parseHex returns 0 unless text is one to eight digits of 0-9 and a-f.

@@ -22,8 +22,8 @@ const (
 // founders is how many boards create the cluster, from 2 to 7. The builder sets it with -ldflags -X.
 var founders string
 
-// network sends each frame to one MAC address: 02, the four bytes of the cluster's number, and
-// the member's ID. With the ID alone, two clusters on a switch would take each other's frames away.
+// network sends each frame to one MAC address, which consists of 02, the four bytes of the cluster ID, and the member
+// ID. Without the cluster ID, two clusters on one switch would have the same addresses, and lose frames to each other.
 type network struct{}
 
 const (
@@ -51,7 +51,8 @@ func startNetwork() {
 
 var stored raft.Stored // A local variable would need a heap.
 
-// checkAddress says so if the address is not that of the board's cluster. Its peers would not find it.
+// checkAddress prints a warning if the cluster ID in the board's MAC address is missing or differs from that in its
+// log, because its peers could not reach the board then.
 func checkAddress(log embedded.Store) {
 	log.Stored(&stored)
 	if built, own := uint64(parseHex(cluster)), stored.Identity.Cluster; built == 0 || own != 0 && own != built {
@@ -112,8 +113,9 @@ func (network) Send(to uint32, frame []byte) {
 	sendTo(byte(to), messageType, frame)
 }
 
-// sendKeepAlives shows all other boards that their chips still receive. Founders that wait for the
-// last one get no messages. They would reset their chips, and could miss the creation of the cluster.
+// sendKeepAlives sends a frame to all other boards, so that they can tell that their chips still receive. Initial
+// members that are waiting for the last board get no other frames. They would reset their chips, and could miss the
+// bootstrap.
 func sendKeepAlives() {
 	for to, self := byte(1), address[idAt]; self != 0 && to < 1<<idPins; to++ {
 		if to != self {
@@ -132,7 +134,7 @@ func sendTo(to byte, kind uint16, frame []byte) {
 	copy(outgoing[sourceAt:], address[:])
 	binary.BigEndian.PutUint16(outgoing[typeAt:], kind)
 	length := max(headerBytes+copy(outgoing[headerBytes:], frame), shortestFrame)
-	holdNetwork() // the end of a frame of ours need not wake the frame task
+	holdNetwork() // The interrupt for a sent frame need not wake the frame task.
 	result := sendFrame(outgoing[:length])
 	releaseNetwork()
 	switch result {

@@ -54,7 +54,7 @@ func (flash) ReadAt(into []byte, at int64) (int, error) {
 	if outside(at, int64(len(into))) {
 		return 0, errOutside{}
 	}
-	// Each load is a read command of its own, which takes as long for a byte as for a word.
+	// Read whole words, because each load is a separate flash command, which takes as long for a byte as for a word.
 	var word uint32
 	for i := range into {
 		address := uncached + logAt + uintptr(at) + uintptr(i)
@@ -100,5 +100,5 @@ func run(instruction byte, at, dataBytes, pollMicroseconds uint32) {
 	runCommand(&command[0], 4+dataBytes, pollMicroseconds)
 	arm.EnableInterrupts(state)
 	releaseNetwork()
-	serveNow() // no interrupt is pending for what was received meanwhile
+	serveNow() // Bytes that arrived during the command have left no interrupt pending.
 }

@@ -22,12 +22,13 @@ const (
 const (
 	// checkEvery is also the time that the chip gets to start after a reset.
 	checkEvery = 250_000
-	// A chip may go deaf while its registers look right, so it is reset after silenceMax. That is
-	// long, because a board whose peers are only switched off loses its link for seconds, too.
+	// A chip may stop receiving while its registers look right, so it is reset after silenceMax without a frame. The
+	// time is long, because a reset takes the link down for seconds, and the peers may only be switched off.
 	silenceMax     = 30_000_000
 	keepAliveEvery = silenceMax / 5
-	// A switch with a spanning tree blocks a new link for up to 50 seconds, and a reset would begin that again.
-	// The link then works for more than half of this time, so boards that have started apart still meet.
+	// firstSilenceMax replaces silenceMax for a new link. A switch with a spanning tree blocks a new link for up to 50
+	// seconds, and each reset begins that wait again. The link still works for more than half of firstSilenceMax, so
+	// boards that were started at different times reach each other.
 	firstSilenceMax = 120_000_000
 	// Faults belong to a series if they are less than seriesGap apart.
 	seriesGap = 10_000_000
@@ -61,7 +62,7 @@ func (h *chipHealth) check() {
 	}
 	switch {
 	case now > h.resetAt:
-		h.resetAt, h.reported = now+silenceMax, "" // a terminal that was connected late learns the condition, too
+		h.resetAt, h.reported = now+silenceMax, "" // Repeat the report, for a terminal that was connected late.
 		if h.linked {
 			h.note(silence)
 		}
@@ -95,8 +96,8 @@ func (h *chipHealth) checkLink() {
 	}
 }
 
-// awaitFrame arranges the next call of Receive after one that found no frame. A pin that stays
-// low, or a count that never settles, must not keep the processor awake for ever.
+// awaitFrame arranges the next call of Receive after a call that found no frame. It treats an interrupt pin that stays
+// low, or a byte count that never settles, as a fault, because either would keep the processor awake forever.
 func (h *chipHealth) awaitFrame(countIsValid bool) {
 	h.vainWakeups++
 	switch {
@@ -137,7 +138,8 @@ func (h *chipHealth) resetChip() {
 	h.resets++
 }
 
-// note leaves the printing to the frame task, which never runs within a line of the shell.
+// note records a condition. The frame task prints it later, so that it never appears in the middle of a line of the
+// shell.
 func (h *chipHealth) note(c condition) {
 	h.current = c
 	if c != h.reported {

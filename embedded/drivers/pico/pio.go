@@ -73,8 +73,9 @@ var programs = [programsEnd]uint16{
 	jmpXDecrement | (receiveAt + 3),
 	push,
 
-	// A word has the relays to drive and, in its high half, for how many turns of the loop.
-	// The relays' pins are high or not driven, because another board may drive them.
+	// Each word for this program has the relays to drive in its low half, and in its high half the number of loop
+	// iterations for which to drive them. A relay's pin is either high or floating, because another board may be
+	// driving it.
 	relayAt: movOSRZero,
 	outPindirs | 16,
 	setPins | 0, // the LED

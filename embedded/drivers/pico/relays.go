@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// relays are the pins from firstRelay on. A state machine releases them, whatever the processor does.
+// relays are the pins from firstRelay on. A PIO state machine releases them, even if the processor hangs.
 type relays struct{}
 
 // Drive drives the pins whose bits are set, and no others, until a few milliseconds
@@ -19,7 +19,7 @@ func (relays) Drive(on uint16, until raft.Instant) {
 		overhead = 6 * millisecond
 		txEmpty  = 1 << (24 + relayMachine)
 	)
-	await(pioFstat, txEmpty) // a word that waits behind another would end later
+	await(pioFstat, txEmpty) // A word that had to wait behind another word would release the relays too late.
 	state := arm.DisableInterrupts()
 	word := uint32(0)
 	if from := (processor{}).Now() + overhead; from < until {

@@ -62,13 +62,13 @@ func pulseReset() {
 
 func interruptAsserted() bool { return get(gpioIn)>>interruptPin&1 == 0 }
 
-// armInterrupt wakes the frame task once, as soon as the pin is low. An interrupt by the
-// edge would be lost for good if a second cause came before the first is cleared.
+// armInterrupt wakes the frame task once, as soon as the pin is low. It triggers on the level, because an edge would be
+// lost if a second event came before the first is cleared.
 func armInterrupt() { set(pinsInte, levelLow) }
 
 //export IRQ13_Handler
 func pinsHandler() {
-	// The controller also remembers a level that has ended, such as that of a sent frame.
+	// The interrupt controller also remembers a low level that has already ended, such as the one for a sent frame.
 	if interruptAsserted() {
 		set(pinsInte, 0)
 		application.WakeFrames()

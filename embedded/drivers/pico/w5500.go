@@ -161,7 +161,7 @@ func sendFrame(frame []byte) (result sendResult) {
 // waitingBytes returns how much the chip has received. The count may change between its two
 // bytes, so it is valid only if two readings agree.
 func waitingBytes() (count uint16, valid bool) {
-	snIR.write8(eventRecv) // first, so that a frame that is not counted interrupts again
+	snIR.write8(eventRecv) // Clear the flag first, so that a frame that the count misses interrupts again.
 	count = snRXRSR.read16()
 	return count, count == snRXRSR.read16()
 }

@@ -77,7 +77,8 @@ func (Flash) Start() error {
 	begin(6)
 	exchange(flashReadID)
 	maker, memory, capacity, _, sectors := exchange(0), exchange(0), exchange(0), exchange(0), exchange(0)
-	found = maker == 0x01 && memory == 0x20 && capacity == 0x18 && sectors == 0x01 // of 64 KiB; 0: of 256
+	// The value 1 in sectors identifies the variant with sectors of 64 KiB. The variant with sectors of 256 KiB has 0.
+	found = maker == 0x01 && memory == 0x20 && capacity == 0x18 && sectors == 0x01
 	if !found {
 		return NotThere
 	}
@@ -119,7 +120,7 @@ func finish() error {
 		switch {
 		case status&(programError|eraseError) != 0:
 			begin(1)
-			exchange(flashClearStatus) // until then it takes no other command, not even to read
+			exchange(flashClearStatus) // After an error, the chip accepts no other command, not even a read.
 			return Failed
 		case status&writeInProgress == 0:
 			return nil
@@ -172,7 +173,7 @@ func (Flash) WriteAt(p []byte, at int64) (int, error) {
 	return len(p), nil
 }
 
-// program programs bytes within a page. It is where a test takes the power away.
+// program programs bytes within a page. Tests set a breakpoint here to cut the power during a write.
 //
 //go:noinline
 func program(piece []byte, at int64) error {

@@ -108,8 +108,8 @@ func alarm(until raft.Instant) {
 	register(timer2 + timerControl).Set(timerEnable | timerOneShot | timerInterrupt)
 }
 
-// The watchdog of the subsystem resets it unless it is refreshed in time. How long it
-// waits, and that it runs, is part of the device's configuration.
+// The watchdog resets the microcontroller subsystem unless it is refreshed in time. The device's configuration enables
+// the watchdog and sets its timeout.
 const (
 	watchdogRefresh = 0x0c
 	refreshKey      = 0xac15de42
