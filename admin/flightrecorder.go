@@ -38,7 +38,7 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, r *http.Request) {
 	archive := tar.NewWriter(w)
 	for _, path := range files {
 		if err := addToArchive(archive, path); err != nil {
-			a.config.Logger.Warn("a part of the flight recorder could not be saved", "error", err)
+			a.config.Logger.Warn("a download of the flight recorder is incomplete", "error", err)
 			panic(http.ErrAbortHandler) // the download must fail: tar accepts an archive that ends after any file
 		}
 	}

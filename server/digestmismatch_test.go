@@ -69,7 +69,7 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 		s := b.startStepped()
 		mustSucceed(t, b.files.MkdirAll(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
 		s.comparison.storeMismatch(divergence.IndexDigest{Index: 5})
-		s.ExpectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
+		s.ExpectLogged("without the file", `WARN msg="the result of the consistency check can't be stored" error=`)
 	})
 }
 
@@ -117,7 +117,7 @@ func TestALeaderThatCanNotVerifyItselfSaysSoAndHasAPeerLead(t *testing.T) {
 		s.commitAll()
 		s.sleep(steppedTimeout / 2)
 		s.maintain()
-		s.Equal("logged", strings.Contains(fmt.Sprint(s.Take("")), "this leader withholds its data"), true)
+		s.Equal("logged", strings.Contains(fmt.Sprint(s.Take("")), "this leader does not replicate its data"), true)
 		s.comparison.check.Unverified.Index = 2 // as if server 2 were too few for a majority
 		s.maintain()
 		s.Equal("another transfer", s.driver.Transfer(firstIncarnation(3)).Code, raft.Transferring)

@@ -206,7 +206,7 @@ func (r *flightRecorder) trim(number uint64) {
 			continue
 		}
 		if err := r.directory.Remove(r.name(old)); err != nil {
-			r.logger.Warn("an old journal remains", "error", err)
+			r.logger.Warn("an old file of the flight recorder can't be deleted", "error", err)
 		}
 	}
 	incidents.Trim(number, incidentRoom)

@@ -297,7 +297,7 @@ func TestAnOldJournalThatCanNotBeRemovedIsLogged(t *testing.T) {
 	mustSucceed(t, os.Remove(r.directory.Path(r.name(1))), os.MkdirAll(filepath.Join(r.directory.Path(r.name(1)), "content"), 0o700))
 	mustSucceed(t, os.Rename(r.directory.Path(r.name(2)), filepath.Join(r.directory.String(), "journal-2"))) // it is listed, and then not found
 	r.trim(4)
-	log.ExpectLogged("after two failed removals", `WARN msg="an old journal remains" error=`)
+	log.ExpectLogged("after two failed removals", `WARN msg="an old file of the flight recorder can't be deleted" error=`)
 }
 
 func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {

@@ -86,7 +86,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 		if len(names) < 2 || names[0] != datadir.JournalPrefix+"0000000000000001" || names[1] != datadir.JournalPrefix+"0000000000000005" {
 			t.Errorf("these were recorded: %v", names)
 		}
-		if said := strings.Count(log.String(), "nothing is recorded"); said != 1 {
+		if said := strings.Count(log.String(), "the flight recorder can't write"); said != 1 {
 			t.Errorf("it was said %d times that nothing is recorded:\n%s", said, &log)
 		}
 	})
@@ -111,7 +111,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 				if !strings.Contains(s.Text(), cause) {
 					t.Errorf("logged %q, want the cause %s", s.Text(), cause)
 				}
-				s.ExpectCount(1, `WARN msg="nothing is recorded for now" error=`)
+				s.ExpectCount(1, `WARN msg="the flight recorder can't write" error=`)
 				s.Take("")
 			}
 			s.stop()

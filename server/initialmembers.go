@@ -39,7 +39,7 @@ func (f *initialMembers) open(directory *datadir.Directory, c *Config) {
 		err = json.Unmarshal(text, &f.addresses)
 	}
 	if err != nil {
-		c.Logger.Warn("the founders' addresses can't be read", "file", datadir.Founders, "error", err)
+		c.Logger.Warn("the initial members' addresses can't be read", "file", datadir.Founders, "error", err)
 	}
 }
 

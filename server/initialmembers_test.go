@@ -56,7 +56,8 @@ func TestADamagedFileOfInitialMembersIsReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		f, logged := open()
-		if strings.Contains(logged, `level=WARN msg="the founders' addresses can't be read" file=founders.json error=`) != reported {
+		const warning = `level=WARN msg="the initial members' addresses can't be read" file=founders.json error=`
+		if strings.Contains(logged, warning) != reported {
 			t.Errorf("%s: the log is %q", text, logged)
 		}
 		if err := f.add(2, peers.Addresses{Peer: "peer2"}); err != nil {

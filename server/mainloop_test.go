@@ -91,7 +91,7 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 		s.Equal("the damaged entry", s.log.Room().Damaged, 1)
 		s.maintain()
 		s.maintain()
-		s.ExpectCount(1, "an entry can't be read")
+		s.ExpectCount(1, "a log entry is damaged")
 	})
 }
 
@@ -138,7 +138,7 @@ func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
 		s.Equal("applied then", s.machine.Text, "ab")
-		s.ExpectCount(1, "an entry can't be read")
+		s.ExpectCount(1, "a log entry is damaged")
 	})
 }
 
@@ -147,7 +147,7 @@ func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
 		s.follow("lvv")
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})
 		s.Sleep(scriptedTimeout)
-		s.ExpectCount(1, "nothing can be written here")
+		s.ExpectCount(1, problems.FullLog.Event)
 	})
 }
 

@@ -220,7 +220,7 @@ func (s *Server) encodeCommand(command []byte) ([]byte, error) {
 func (s *Server) reportReply(ctx context.Context, r *request, failed error, now time.Time, endSpan func(*Span)) {
 	if took := now.Sub(r.since); took > s.config.ElectionTimeout {
 		if last, second := s.slowAt.Load(), now.Unix(); second != last && s.slowAt.CompareAndSwap(last, second) {
-			s.config.Logger.WarnContext(ctx, "a command was slow", "took", took, "bytes", len(r.command))
+			s.config.Logger.WarnContext(ctx, "a write was slow to commit", "took", took, "bytes", len(r.command))
 		}
 	}
 	if failed == nil && r.trace != (Trace{}) {

@@ -266,7 +266,7 @@ func TestACommandThatTakesLongerThanAnElectionTimeoutIsLogged(t *testing.T) {
 			s.propose("b")
 			s.leadFor(scriptedTimeout+time.Duration(slow), 2)
 			s.acknowledge(2)
-			s.ExpectCount(slow, `WARN msg="a command was slow"`) // one a second
+			s.ExpectCount(slow, `WARN msg="a write was slow to commit"`) // one a second
 		}
 		s.ExpectCount(1, `took=2.000000001s bytes=2`)
 	})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -197,7 +197,7 @@ func (e logWatcher) Handle(_ context.Context, r slog.Record) error {
 			return false
 		})
 	}
-	if strings.HasSuffix(r.Message, "no space becomes free") {
+	if r.Message == problems.FullLog.Event {
 		e.machine.reportedFull = true
 	}
 	return nil

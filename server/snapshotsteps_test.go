@@ -73,7 +73,7 @@ func TestSnapshotsStartAtLeastAnElectionTimeoutApart(t *testing.T) {
 }
 
 func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
-	const event = `0s ERROR msg="the state machine has not saved as many bytes as it said" index=10 reason=`
+	const event = `0s ERROR msg="the state machine has failed to save a snapshot" index=10 reason=`
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(10, commandsOf(10, 1)...)
 		save := func(write func(io.Writer) error, want ...string) {

@@ -15,7 +15,7 @@ func TestClosingWithAnEndedContextWarnsThatItTakesNoSnapshot(t *testing.T) {
 	s := &Service{machine: hosted.NewCustom(kv.New(1)), logger: slog.New(slog.NewTextHandler(&log, nil))}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack commands") {
+	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack the newest commands") {
 		t.Errorf("the log is %q", log.String())
 	}
 }

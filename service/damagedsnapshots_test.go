@@ -184,8 +184,9 @@ func TestASegmentThatWasEmptiedStaysLostWhenItHasGrownBack(t *testing.T) {
 		if f := h.finding(problems.LostFile.Name); f == nil || len(f.Servers) != 3 {
 			h.Errorf("got the warnings %q, want a lost file on all three servers", h.status().Warnings)
 		}
-		h.snapshot()
+		h.snapshot() // The problem's remedy advises this.
 		time.Sleep(5 * time.Second)
+		h.expectNoWarning()
 		h.expectToSurviveAPowerFailure()
 	})
 }

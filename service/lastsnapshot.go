@@ -36,7 +36,7 @@ const (
 func (s *Service) saveCustomMachine(ctx context.Context) {
 	custom, is := s.machine.(*hosted.Custom)
 	if is && custom.Described().Program.Database == nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
-		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
+		s.logger.WarnContext(ctx, "the snapshot at shutdown may lack the newest commands")
 	}
 }
 

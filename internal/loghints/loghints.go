@@ -1,7 +1,5 @@
-// Package loghints explains a server's warnings and errors in their own log lines.
-//
-// The message of a log event is promised, so an obscure message can't be reworded. The event gets the attribute "hint"
-// instead. A test compares the hints with docs/reference/logs.md.
+// Package loghints adds the attribute "hint" to a server's warnings and errors. The message says what has happened, and
+// the hint says what to do.
 package loghints
 
 import (

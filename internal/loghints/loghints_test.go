@@ -25,10 +25,8 @@ func TestAKnownEventGetsItsHintOnceAndAnyOtherGetsNone(t *testing.T) {
 // Before you list a hint here, check that its step is right at every place that logs the event, also if the same has
 // happened to most or all servers.
 var mayAdviseADestructiveStep = []string{
-	"the store is near its quota",      // The operator chooses the keys.
-	"the access rules were turned off", // The file only marks that there were rules.
-	"a backup can't be deleted",        // The server does the deleting.
-	"an old journal remains",           // The server does the deleting.
+	"the store is near its quota", // The operator chooses the keys.
+	"a backup can't be deleted",   // The server does the deleting.
 }
 
 func TestNoHintAdvisesADestructiveStepUnlessItIsAlwaysRight(t *testing.T) {

@@ -80,7 +80,8 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	TooManyClients: {
 		"%s had too many clients", "%s had too many clients",
-		"Look for a client that leaks connections. If the log says 'no client can be served', raise the memory or the limit of open files.",
+		"Look for a client that leaks connections. " +
+			"If the log says that client connections can't be accepted, raise the memory or the limit of open files.",
 	},
 	Restoring: {
 		"a restore had not ended at %s", "a restore had not ended at %s",

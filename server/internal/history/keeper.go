@@ -118,7 +118,7 @@ func (k *Keeper) open(identity raft.Identity, members *raft.Configuration, isNew
 	k.identity, k.file = identity, slotFile{directory: k.directory}
 	found, err := k.file.loadForWriting()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		k.problems.Logger().Warn("the history of this directory can't be read", "file", datadir.History, "error", err)
+		k.problems.Logger().Warn("the file that detects disk rollback can't be read", "file", datadir.History, "error", err)
 	}
 	if err != nil || found.Identity != identity {
 		found = Contents{}

@@ -102,7 +102,7 @@ func TestAHistoryKeepsWhatIsIntactAndAboutPresentMembers(t *testing.T) {
 			k := openKeeper(t, c.file)
 			k.Save()
 			k.expectStored(c.want)
-			k.expectLogged(c.warnings, "the history of this directory can't be read")
+			k.expectLogged(c.warnings, "the file that detects disk rollback can't be read")
 		})
 	}
 }
@@ -161,13 +161,13 @@ func TestAHistoryThatCanNotBeWrittenKeepsItsGenerationAndIsLoggedOnce(t *testing
 			mustSucceed(t, k.advance(), os.Remove(k.directory.Path(datadir.History)))
 			before, allow := k.Report(node), refuseNewHistoryFile(t, k.directory.String())
 			k.Save() // nothing has changed, so nothing is written
-			k.expectLogged(outages, "the history of this directory can't be written")
+			k.expectLogged(outages, "the file that detects disk rollback can't be written")
 			for range 2 {
 				if err := k.advance(); err == nil || k.Report(node) != before {
 					t.Errorf("got %+v and %v, want %+v and an error", k.Report(node), err, before)
 				}
 			}
-			k.expectLogged(outages+1, "the history of this directory can't be written")
+			k.expectLogged(outages+1, "the file that detects disk rollback can't be written")
 			allow()
 		}
 	})

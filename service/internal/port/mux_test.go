@@ -238,7 +238,7 @@ func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
 		if _, got := m.served(); got != "HTTP" || !pipeIsClosed(second) {
 			t.Errorf("the first is served as %s; the second is closed: %v", got, pipeIsClosed(second))
 		}
-		if log := m.log.String(); strings.Count(log, "no client can be served") != 2 ||
+		if log := m.log.String(); strings.Count(log, "client connections can't be accepted") != 2 ||
 			!strings.Contains(log, "too many open files") || !strings.Contains(log, "ulimit -n") {
 			t.Errorf("the log is %s", log)
 		}

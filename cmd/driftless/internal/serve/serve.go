@@ -127,7 +127,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	select {
 	case <-ctx.Done():
 	case received := <-signals:
-		logger.Info("handing over and ending; another signal ends this at once", "signal", received.String())
+		logger.Info("shutting down gracefully; a second signal exits at once", "signal", received.String())
 		timeout = transferTimeout
 		go func() {
 			<-signals

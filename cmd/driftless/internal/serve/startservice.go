@@ -66,7 +66,7 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 		stopBackups()
 		return nil, nil, errors.Join(err, running.Close(ended))
 	}
-	configuration.Server.Logger.Info("showing metrics and health", "at", shown.Address())
+	configuration.Server.Logger.Info("the admin port is listening", "at", shown.Address())
 	return running, func() {
 		_ = shown.Close(ended) // no request needs to be finished
 		stopBackups()
