@@ -1,6 +1,7 @@
 package service_test
 
-// These tests hold what docs/program/failover.md promises to clients that are far away, or that have met other faults before.
+// These tests hold what docs/program/failover.md and client/FAILOVER.md promise to clients that are far away, or that
+// have met other faults before.
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 package service_test
 
-// These tests check both sides of how a Go client treats its connections (docs/program/failover.md): it leaves a server
+// These tests check both sides of how a Go client treats its connections (client/FAILOVER.md): it leaves a server
 // that can't serve it, and it costs a healthy or recovering cluster almost nothing.
 
 import (

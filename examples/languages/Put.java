@@ -12,7 +12,7 @@ import java.util.*;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** Writes a key 100 times over gRPC, and prints each revision. See docs/program/languages.md. */
+/** Writes a key 100 times over gRPC, and prints each revision. See README.md. */
 class Put {
   static final int ATTEMPTS = 20;
   static final Set<String> RETRYABLE = Set.of("UNAVAILABLE", "UNKNOWN", "DEADLINE_EXCEEDED");

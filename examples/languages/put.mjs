@@ -1,4 +1,4 @@
-// Writes a key 100 times over gRPC, and prints each revision. See docs/program/languages.md.
+// Writes a key 100 times over gRPC, and prints each revision. See README.md.
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -21,9 +21,9 @@ func TestTheApplicationExamplesRunAgainstDriftlessUp(t *testing.T) {
 	}
 	const connect = "program/connect.md"
 	setUp := stepsOf(readFile(t, "docs/"+connect))[0] // Every page sends its reader to this step first.
-	for i, page := range pages {
+	for i, page := range append(pages, languageExamples) {
 		t.Run(page, func(t *testing.T) {
-			if page == "program/languages.md" && !*languages {
+			if strings.Contains(page, "languages") && !*languages {
 				t.Skip("needs Python, Node and Java: internal/checks/manualtest/install, and then -languages")
 			}
 			t.Parallel()

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -29,8 +30,11 @@ var languages = flag.Bool("languages", false, "run the clients in other language
 
 const runJava = "java -Djava.library.path=. Put"
 
-// prepareClient returns a directory with the clients of docs/program/languages.md, and the page's commands that build the
-// client in the given file, if it needs any.
+// languageExamples is the page with the clients that the manual leaves out, by its path from docs.
+const languageExamples = "../examples/languages/README.md"
+
+// prepareClient returns a directory with the clients of docs/program/languages.md and of the examples, and the commands that
+// build the client in the given file, if it needs any.
 func prepareClient(t *testing.T, file string) (folder, build string) {
 	t.Helper()
 	if !*languages {
@@ -41,7 +45,9 @@ func prepareClient(t *testing.T, file string) (folder, build string) {
 		t.Fatal(err)
 	}
 	folder = t.TempDir()
-	files, commands := readPage(t, "program/languages.md")
+	files, commands := readPage(t, languageExamples)
+	inManual, _ := readPage(t, "program/languages.md")
+	maps.Copy(files, inManual)
 	for name, text := range files {
 		writeFile(t, folder, name, text)
 	}

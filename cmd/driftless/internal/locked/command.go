@@ -9,7 +9,7 @@
 //	   └─ orphans
 //
 // The lock is released only after the whole job has ended, unless the user asks otherwise. If the supervisor dies, the
-// holder inherits the job and stops it. Other systems have no supervisor: docs/program/jobs.md says what they lack.
+// holder inherits the job and stops it. Other systems have no supervisor: README.md says what they lack.
 package locked
 
 import (
@@ -52,8 +52,12 @@ command and returns its exit code. If the lock is lost, the command receives SIG
 after a fifth of the TTL, and the exit code is 5.
 
 On Linux, the command's descendants are also stopped before the lock is released. Any that outlive the
-command are reported; pass --keep-daemons to leave them running. A job suspended with Ctrl-Z does not
-renew its lock. See docs/program/jobs.md.
+command are reported; pass --keep-daemons to leave them running. SIGTERM, SIGINT and SIGQUIT go to all of
+these processes, whereas SIGHUP, SIGUSR1 and SIGUSR2 go only to the command, so that you can tell a server
+to reload. A job suspended with Ctrl-Z does not renew its lock. See docs/program/locks.md.
+
+If the wait for the lock ends, the command does not run. The exit code is then 1 for --no-wait, 4 for
+--timeout, 128 plus the number of a signal, or 5 if the cluster may still have granted the lock.
 
 A paused command can't be stopped in time, so make its writes conditional on the token:
 

@@ -27,7 +27,7 @@ const (
 	// largeBytes is the size of a large value. On the slowest link, sending it takes about six seconds, which is
 	// long enough for a faulty Go client to give up on the server and resend the value.
 	largeBytes = 100_000
-	// lockTTL is a TTL with which, according to docs/program/failover.md, a lock usually survives a failover.
+	// lockTTL is a TTL with which, according to docs/program/locks.md, a lock usually survives a failover.
 	lockTTL = 10 * time.Second
 )
 

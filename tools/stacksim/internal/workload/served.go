@@ -26,9 +26,9 @@ const (
 	FailoverTime = 5 * time.Second
 	// searchTime is how long docs/program/watches.md lets a watch wait for a server that does not respond.
 	searchTime = 13 * time.Second
-	// resendsMax is how often docs/program/failover.md lets a client resend its writes to a slow cluster.
+	// resendsMax is how often client/FAILOVER.md lets a client resend its writes to a slow cluster.
 	resendsMax = 10
-	// longWriteTime is how long a write must take for docs/program/failover.md to allow one more resend.
+	// longWriteTime is how long a write must take for client/FAILOVER.md to allow one more resend.
 	longWriteTime = 5 * time.Second
 	// symptomTime is longer than the time that servers need to report that requests keep failing.
 	symptomTime = 15 * time.Second

@@ -11,7 +11,7 @@ type budget struct {
 	interval time.Duration
 }
 
-// These are the rate limits that docs/program/failover.md promises, for one Go client and one address. The client keeps at
+// These are the rate limits that client/FAILOVER.md promises, for one Go client and one address. The client keeps at
 // most three connections to an address: the connection in use, and two spare connections.
 var (
 	// handshakeBudget limits the connections that the client opens and writes to. The worst case is frozen servers behind a
