@@ -1,5 +1,11 @@
-# Runs three servers on one machine, each in its own container. docs/start/compose.md has the steps. The servers don't
-# use TLS, so their ports are published only on 127.0.0.1.
+# Runs three servers on one machine, each in its own container. docs/start/install.md has the steps. The servers don't
+# use TLS, so their ports are published only on 127.0.0.1. A fourth container, bootstrap, creates the cluster and exits.
+#
+# All servers read settings/driftless.yaml at startup. Volumes belong to a Compose project, so a different project name gives
+# you a separate cluster.
+#
+# Set VERSION if the image's tag is not "latest". Without BuildKit, build the image with `go run ./tools/release --images`, and
+# load it from dist/ with `docker load --input FILE`, which prints the tag.
 x-server: &server
   image: driftless:${VERSION:-latest}
   command: [serve, --config=/etc/driftless/driftless.yaml]

@@ -25,9 +25,11 @@
 //  6. Write the next number with -dev into VERSION, and update the other files as in step 1. Until then, every build of
 //     main reports the released version.
 //  7. Make the release the previous release in tools/compat/released.txt, protocol.PreviousRelease,
-//     docs/compatibility.md and docs/operate/upgrade.md. Raise both protocol versions in server/internal/peers, and list
+//     CHANGELOG.md and docs/operate/upgrade.md. Raise both protocol versions in server/internal/peers, and list
 //     them in storage/FORMATS.md. Empty tools/compat/breaks.txt, delete the code that served only the release
 //     before, and run "go run ./tools/compat".
+//  8. Move the upgrade steps that still apply from CHANGELOG.md to docs/operate/upgrade.md, and delete the release's
+//     section, which stays in git.
 package main
 
 import (

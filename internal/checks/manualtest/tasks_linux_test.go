@@ -16,7 +16,6 @@ import (
 var testedElsewhere = map[string]string{
 	"operate/kubernetes.md":    "deploy/test/kubernetes",
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
-	"start/compose.md":         "deploy/test/containers",
 	"start/playground.md":      "viewer/test",
 }
 
