@@ -28,7 +28,7 @@ export function findings(view) {
 		// The time is that of the server's state, which says nothing about a problem of one that takes part.
 		const absent = verdict.servers.filter(({ id, state }) => ids.includes(id) && state !== "leader" && state !== "follower");
 		const servers = absent.map((server) =>
-			make("p", {}, `Server ${server.id}: seen since ${sinceOf(server, view)}. `, make("span", { class: "aside" }, server.problem)));
+			make("p", {}, `Server ${server.id}: since ${sinceOf(server, view)}. `, make("span", { class: "aside" }, server.problem)));
 		const key = text.replace(/\d[\w.]*/g, "") + ids; // A measurement in the text changes while the finding stays.
 		return make(
 			"li", { "data-key": key, class: level },

@@ -33,7 +33,7 @@ export function members(view) {
 			make("td", {}, address),
 		);
 	});
-	return table(["server", "state", "seen since", "entries behind", "version", "address"], rows);
+	return table(["server", "state", "since", "entries behind", "version", "address"], rows);
 }
 
 /**

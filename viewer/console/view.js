@@ -112,12 +112,12 @@ export const dated = (time, { offset }) => new Date(new Date(time).getTime() + 1
 export const clock = (time, view) => dated(time, view).replace(dated(view.now, view).slice(0, "2026-12-31 ".length), "");
 
 /**
- * Since when a server is in its state.
+ * Since when a server is in its state. A poll notices a change up to a few seconds late.
  *
  * @param {Server} server
  * @param {View} view
  */
-export const sinceOf = ({ since, earlier }, view) => clock(since, view) + (earlier ? " or earlier" : "");
+export const sinceOf = ({ since, earlier }, view) => (earlier ? `${clock(since, view)} or earlier` : `about ${clock(since, view)}`);
 
 /**
  * Whether a server's state needs attention.

@@ -114,7 +114,7 @@ export function legendOf({ unknown }) {
 		crash: "down, cut off or full", unrecorded: "not recorded", ...(unknown && { uncounted: "commits unknown" }),
 	};
 	const samples = Object.entries(meanings).map(([state, words]) => make("span", {}, make("i", { "data-state": state }), words));
-	return make("p", { class: "legend states" }, ...samples, make("span", {}, "Commits are averaged over up to 10 s."));
+	return make("p", { class: "legend states" }, ...samples, make("span", {}, "Commits (average) and latency (maximum) cover up to 10 s each."));
 }
 
 /** @type {(label: string, name: string, ...contents: Node[]) => HTMLElement[]} */

@@ -144,7 +144,7 @@ func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing
 	c.signal(t, dead, os.Kill)
 	silent := fmt.Sprintf("Server %d does not answer. One more failure stops all writes.", dead)
 	page.shows("#verdict", silent, "degraded")
-	page.shows("#findings", fmt.Sprintf("driftless cluster replace %d=HOST:PORT", dead), fmt.Sprintf("Server %d: seen since ", dead))
+	page.shows("#findings", fmt.Sprintf("driftless cluster replace %d=HOST:PORT", dead), fmt.Sprintf("Server %d: since ", dead))
 	page.shows("#findings", ". dial tcp 127.0.0.1:")
 	page.shows("#findings ol li:last-child:not(:first-child)", "cluster replace") // It is the last resort.
 	page.shows("svg .silent", fmt.Sprint(dead))
@@ -157,7 +157,7 @@ func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing
 	t.Cleanup(func() { c.signal(t, c.Leader, os.Kill) })
 	const noMajority = "No majority: no writes. Only 1 of 3 voters answers."
 	page.shows("#verdict", noMajority, "failing")
-	page.shows("#findings", "driftless cluster recover", fmt.Sprintf("Server %d: seen since ", c.Leader))
+	page.shows("#findings", "driftless cluster recover", fmt.Sprintf("Server %d: since ", c.Leader))
 	page.shows("#quota", "unknown until a leader confirms")
 	if advice := ask[string](page, `document.querySelector("#findings").textContent`); strings.Contains(advice, "cluster replace") {
 		t.Errorf("it advises a command that needs a majority: %s", advice)
