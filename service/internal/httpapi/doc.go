@@ -6,8 +6,8 @@
 //
 //   - A client may use any server. A follower forwards the requests that only the leader can serve, and the gateway
 //     retries temporary failures for a limited time.
-//   - Most unknown parameters are ignored, but a write is refused if it seems to carry a condition, a session or a TTL
-//     that would be ignored. Otherwise a typing mistake could turn a safe write into an unsafe one.
+//   - A request with a parameter that its route does not take is refused. Otherwise a typing mistake could turn a safe
+//     write into an unsafe one.
 //   - Every error is a JSON object with a reason of package protocol. A stream that has already sent status 200 reports
 //     its error in its last line.
 package httpapi
