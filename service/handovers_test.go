@@ -164,7 +164,7 @@ func statesOfVoters() []stateOfVoters {
 // A reasonToLeave is a row of the table.
 type reasonToLeave struct {
 	ailment
-	// bound is the time within which docs/program/failover.md and docs/reference/limits.md promise that writes resume.
+	// bound is the time within which docs/program/failover.md and server/README.md promise that writes resume.
 	bound          time.Duration
 	target         raft.ID // The operator names this voter.
 	restarts       bool    // Server 1 stops, and starts again a second later.

@@ -118,7 +118,7 @@ func TestEveryRuleIsCounted(t *testing.T) {
 
 func TestTheManualStatesEachRuleAndExemption(t *testing.T) {
 	const limits = "../../docs/reference/limits.md"
-	exemptions := slices.Concat(firstCells(t, limits, "What may be lost"), firstCells(t, limits, "What may take longer"))
+	exemptions := slices.Concat(firstCells(t, limits, "What may be lost"), firstCells(t, "README.md", "What may take longer"))
 	for ofType, got := range map[string][]string{
 		"Rule":      firstCells(t, "README.md", "Invariants"),
 		"Exemption": slices.Sorted(slices.Values(exemptions)),

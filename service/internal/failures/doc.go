@@ -7,4 +7,6 @@
 //
 // A [Counter] counts the failed requests, and [Causes] adds a cause where the service knows it. [Symptoms] and
 // [Certificates] report a problem once failures have gone on for a while, as docs/reference/problems.md describes.
+// Requests that are invalid, denied by access rules or rejected during a restore raise no problem. The problem clears 5
+// seconds after the last failure, or within a minute if requests are rare.
 package failures

@@ -15,7 +15,7 @@ import (
 // lingerTime is how long ShutDown waits before it looks for leaks, because net/http closes some connections only after a delay.
 const lingerTime = time.Minute
 
-// silentConnectionTime is how long a server may take to close a silent connection (docs/reference/limits.md#clients). Until then, a
+// silentConnectionTime is how long a server may take to close a silent connection (service/README.md). Until then, a
 // client whose machine is gone may stay in a lock's queue.
 const silentConnectionTime = 150 * time.Second
 
