@@ -1,5 +1,5 @@
 // Command stacksim is the deterministic simulator of the full stack. It runs the real server, service, client and operator
-// commands under faults that are drawn from a seed, and checks invariants. docs/internals/stacksim.md describes its use.
+// commands under faults that are drawn from a seed, and checks invariants. README.md describes its use.
 //
 // This package builds a worker binary, runs one worker process for each seed, and reports the results. The internal packages are:
 //
