@@ -57,8 +57,9 @@ export function coach({ model, moves }, row) {
 				are.some((now, i) => rows[i] > since && rows[i] <= row && reached(now, id === target, all[target - 1] ?? now, all)));
 		});
 	});
+	const lately = model.steps.slice(0, row + 1).findLast(({ story }) => notable.test(story))?.story ?? "";
 	return [
 		make("p", { class: "says goal" }, next < 0 ? afterwards : `Goal ${next + 1} of ${goals.length}: ${goals[next].text}`),
-		make("p", { class: "aside lately" }, sentence(model.steps.slice(0, row + 1).findLast(({ story }) => notable.test(story))?.story ?? "")),
+		make("p", { class: "aside lately" }, sentence(lately.split("; ").find((clause) => notable.test(clause)) ?? "")),
 	];
 }

@@ -201,7 +201,8 @@ const drag = `((from, to) => {
 	const box = playground.stage.element.getBoundingClientRect();
 	const send = (kind, { x, y }) => {
 		const [clientX, clientY] = [box.left + x, box.top + y];
-		document.elementFromPoint(clientX, clientY).dispatchEvent(new PointerEvent(kind, { clientX, clientY, isPrimary: true, bubbles: true }));
+		const event = new PointerEvent(kind, { clientX, clientY, isPrimary: true, bubbles: true });
+		document.elementFromPoint(clientX, clientY).dispatchEvent(event);
 	};
 	send("pointerdown", from);
 	send("pointermove", to);

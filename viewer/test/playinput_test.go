@@ -108,7 +108,8 @@ func TestOnlyItsOwnKeyHarmsAServer(t *testing.T) {
 func onScreen(page *tab) string {
 	page.Helper()
 	return ask[string](page, `new Promise(requestAnimationFrame).then(() => [
-		playground.playing ? "running" : "paused", ...[...document.querySelectorAll(".time, #hash, #caption .says, .machine")].map((e) => e.textContent),
+		playground.playing ? "running" : "paused",
+		...[...document.querySelectorAll(".time, #hash, #caption .says, .machine")].map((e) => e.textContent),
 	].join("\n"))`)
 }
 
@@ -128,7 +129,7 @@ func TestASharedLinkOpensTheMomentThatWasOnTheScreen(t *testing.T) {
 		"rewound":            {pausedSession, `playground.act("crash", 0), playground.game.reach(5e9), playground.look(1.5e9)`},
 		"between two events": {pausedSession, `playground.game.reach(5e9), playground.look(5e9)`},
 		"rewound story":      {"#story=5-figure-8", `playground.last(), playground.look(playground.game.captions[3].at)`},
-		"at a caption":       {"#story=3-half-deaf", `playground.look([1, 2, 3].reduce((time) => playground.game.playUntil(time, 60e9), 0))`},
+		"at a caption":       {"#story=3-half-deaf", `playground.look([1, 2, 3].reduce((at) => playground.game.playUntil(at, 6e10), 0))`},
 		"end of a story":     {"#story=8-wiped-disk", `playground.last()`},
 	} {
 		page.visit(address + trial.fragment)

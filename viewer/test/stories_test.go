@@ -125,7 +125,8 @@ func TestWithItsBugEachStoryHasTrueCaptionsAndEnds(t *testing.T) {
 	page := openStories(t, 360, 640) // An explained violation is the longest text, and must fit the smallest screen.
 	for _, story := range ask[[]struct{ Name, Bug string }](page, `playground.stories.filter(({ bug }) => bug)`) {
 		ask[any](page, `playground.simulators.push({ name: %q, address: %q })`, story.Bug, story.Bug+".wasm.gz")
-		if got, want := watch(page, story.Name, story.Bug, "phone"), endsWithBug[story.Name].says; want == "" || !strings.Contains(got, want) {
+		got, want := watch(page, story.Name, story.Bug, "phone"), endsWithBug[story.Name].says
+		if want == "" || !strings.Contains(got, want) {
 			t.Errorf("%s: got the ending %q, want %q", story.Name, got, want)
 		}
 	}
