@@ -17,10 +17,10 @@ import (
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/viewer"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/viewer"
 )
 
 // consolePolicy keeps the page from loading anything from other servers, and from being framed.
@@ -32,7 +32,7 @@ func (a *Admin) console(mux *http.ServeMux) {
 }
 
 // A clusterView is a cluster as one of its servers sees it. The page's types name the fields
-// that it uses: viewer/console/view.js.
+// that it uses: internal/viewer/console/view.js.
 type clusterView struct {
 	Server  raft.ID   `json:"server"` // the server whose view this is; 0 if it belongs to no cluster
 	Cluster string    `json:"cluster"`

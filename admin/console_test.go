@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A consoleView is the part of cluster.json that the tests check.

@@ -12,9 +12,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // flightRecorder responds with a tar archive of all journals, and on request of its other files.

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// The history holds an hour. The page repeats both numbers: viewer/console/view.js.
+// The history holds an hour. The page repeats both numbers: internal/viewer/console/view.js.
 const (
 	periodLength = 10 * time.Second
 	periodsMax   = 360

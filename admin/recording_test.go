@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/driftless-raft/driftless/trace"
+	"github.com/driftless-raft/driftless/internal/trace"
 )
 
 func TestALongRecordingIsCutToItsNewestEventsAndTheStateBeforeThem(t *testing.T) {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/memory"
 	"github.com/driftless-raft/driftless/storage/nor"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/bank"
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
 	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 	"github.com/driftless-raft/driftless/raft"
 )

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 
 	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
 	"github.com/driftless-raft/driftless/raft"
 )
 

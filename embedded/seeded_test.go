@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
 	"github.com/driftless-raft/driftless/raft"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/statemachine/session"
 	"github.com/driftless-raft/driftless/storage/nor"
 	"github.com/driftless-raft/driftless/wire"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 )
 
 // A fate is a fault that lasts until the board is erased. The board stays connected, and other faults go on meanwhile.

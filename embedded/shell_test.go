@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/embedded/internal/lockstep"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 	"github.com/driftless-raft/driftless/wire"
 )

@@ -9,7 +9,7 @@ type Visitor interface {
 }
 
 // Fields passes all of the node's state to a visitor. Load a state only into a zero Node. Recordings of a node's steps
-// (package trace) and the model checker (package sim/explore) save states in this way, so that they do not depend on
+// (package trace) and the model checker (package internal/sim/explore) save states in this way, so that they do not depend on
 // the node's memory layout.
 //
 // The fields in each list below have consecutive numbers. Add a new field at the end of a list, or in a new list.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 func TestCallsRunInOrderAndAreAllAnswered(t *testing.T) {

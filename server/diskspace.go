@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/peers"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // updateDiskSpace handles a measurement of the disk's free space. It works out how much space the next snapshot needs,

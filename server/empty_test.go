@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 func TestAServerWithoutAClusterRefusesRequests(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {

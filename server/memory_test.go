@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // A heavyMachine saves many bytes, and keeps none of them in memory.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 const outcomeUnknown = "it may or may not have happened: the leader has changed"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

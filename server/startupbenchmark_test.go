@@ -3,11 +3,11 @@ package server
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // BenchmarkRecovery starts a server with a log of a million entries of 128 bytes.

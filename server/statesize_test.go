@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // A measuredMachine counts how often it is asked for its size.

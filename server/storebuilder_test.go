@@ -4,11 +4,11 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // An instantDisk has carried out an operation when Submit returns. It leaves out syncs.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 var errPower = errors.New("the power has failed")

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // inMemory gives a configuration a new machine in memory, with an empty directory.

@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // An authority signs certificates for the loopback interface.

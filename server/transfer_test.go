@@ -9,8 +9,8 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // useLargerSegments leaves a full log room for its snapshots and an election. The rest of a segment of the smallest size

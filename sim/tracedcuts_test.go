@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestATraceShowsWhichLinksAreCut(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestATraceNamesTheServerThatLosesItsDisk(t *testing.T) {

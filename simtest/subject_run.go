@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
-	"github.com/driftless-raft/driftless/internal/panics"
+	"github.com/driftless-raft/driftless/internal/sim/panics"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/statemachine"

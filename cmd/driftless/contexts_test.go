@@ -17,10 +17,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 func TestAContextThatLeadsNowhereIsRefused(t *testing.T) {

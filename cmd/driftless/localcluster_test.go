@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestUpRefusesADirectoryWithServersThatWereSetUpByHand(t *testing.T) {

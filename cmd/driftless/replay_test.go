@@ -12,9 +12,9 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestATapeIsReplayedAndItsTraceAndJournalsAreToo(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/embedded/bank"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 	"github.com/driftless-raft/driftless/wire"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/embedded/bank"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

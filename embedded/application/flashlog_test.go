@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/application"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 	"github.com/driftless-raft/driftless/wire"
 )

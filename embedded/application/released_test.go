@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/internal/checks/released"
-	"github.com/driftless-raft/driftless/sim/flash"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

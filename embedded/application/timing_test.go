@@ -8,8 +8,8 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/embedded/bank"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 )
 
 // load writes the longest values, in bursts and with pauses, until the application has erased some sectors.

@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/driftless-raft/driftless/embedded/bank"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // moved is a machine with the state of another.

@@ -3,8 +3,8 @@ package bank
 import (
 	"encoding/binary"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // The body of a snapshot:

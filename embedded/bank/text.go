@@ -3,7 +3,7 @@ package bank
 import (
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/statemachine/register"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/bank"
-	"github.com/driftless-raft/driftless/statemachine/register"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 

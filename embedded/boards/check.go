@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // check verifies that the clients' history is linearizable and matches the

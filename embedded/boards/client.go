@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 

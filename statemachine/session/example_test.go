@@ -3,8 +3,8 @@ package session_test
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 

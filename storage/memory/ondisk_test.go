@@ -3,8 +3,8 @@ package memory_test
 import (
 	"bytes"
 
+	"github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

@@ -1,8 +1,8 @@
 package memory_test
 
 import (
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

@@ -3,8 +3,8 @@ package nor_test
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

@@ -3,7 +3,7 @@ package nor_test
 import (
 	"testing"
 
-	"github.com/driftless-raft/driftless/sim/flash"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/storage/memory"
 	"github.com/driftless-raft/driftless/storage/nor"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 )
 
 // erases is how often the sector that was erased least, and the one that was erased most,

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // An entry is written to a directory, and is there when that is opened again.

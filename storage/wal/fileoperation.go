@@ -119,7 +119,7 @@ type Operation struct {
 }
 
 // An Executor performs the operations of a [Log], for example on an I/O thread or on a simulated disk. Package
-// [github.com/driftless-raft/driftless/storage/wal/osfile] has executors for real files.
+// [github.com/driftless-raft/driftless/internal/datadir/osfile] has executors for real files.
 //
 // An executor must follow these rules:
 //

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/sim/disk"
+	"github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

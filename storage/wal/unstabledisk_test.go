@@ -14,7 +14,7 @@ import (
 
 const unstableBlockBytes = 512
 
-// An unstableDisk is worse than sim/disk: a block whose write was interrupted reads as any of its
+// An unstableDisk is worse than internal/sim/disk: a block whose write was interrupted reads as any of its
 // versions, anew at each start, until it is written again and synced.
 type unstableDisk struct {
 	*random

@@ -124,7 +124,7 @@ func (m *mutantBuilder) simulator(b *bug, output string) error {
 		return err
 	}
 	m.Environment = []string{"GOOS=wasip1", "GOARCH=wasm"}
-	return m.compile(mutant, output, "./viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
+	return m.compile(mutant, output, "./internal/viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
 }
 
 // build applies a bug, and builds the harness if the harness imports a changed package. It also compiles each changed

@@ -22,7 +22,7 @@ func init() { releasedSimulator = simulatorForBrowsers }
 // into the clone instead would make Go mark the binary as built from modified source.
 func (r *release) simulator(ctx context.Context, folder string) (overlay string, err error) {
 	path := filepath.Join(folder, "playground.wasm")
-	build := command(ctx, r.source, "go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w -buildid=", "-o", path, "./viewer/playground")
+	build := command(ctx, r.source, "go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w -buildid=", "-o", path, "./internal/viewer/playground")
 	build.Stderr = os.Stderr
 	build.Env = append(os.Environ(), "GOFLAGS=-trimpath", "GOWORK=off", "GOOS=wasip1", "GOARCH=wasm")
 	if err := build.Run(); err != nil {

@@ -5,7 +5,7 @@ package lm3s6965
 import (
 	"device/arm"
 
-	"github.com/driftless-raft/driftless/embedded/drivers/frame"
+	"github.com/driftless-raft/driftless/embedded/internal/frame"
 )
 
 // The registers of the Ethernet controller.

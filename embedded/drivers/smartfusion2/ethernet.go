@@ -6,7 +6,7 @@ import (
 	"runtime/volatile"
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/embedded/drivers/frame"
+	"github.com/driftless-raft/driftless/embedded/internal/frame"
 )
 
 // The registers of the Ethernet MAC.

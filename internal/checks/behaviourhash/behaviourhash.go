@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/driftless-raft/driftless/internal/harness/script"
-	"github.com/driftless-raft/driftless/sim/explore"
+	"github.com/driftless-raft/driftless/internal/sim/explore"
 )
 
 // A Part is the result for one group of inputs.

@@ -20,7 +20,7 @@ var inEnvironment = []string{
 	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
 	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
 	"service/internal/budget", "service/internal/requests", "service/internal/store", "service/internal/tracing",
-	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
+	"server", "service", "client", "storage/wal", "internal/datadir/osfile", "internal/clientconn", "internal/datadir",
 	"internal/ops/operator", "internal/ops/clusterview", "internal/atomicfile",
 }
 

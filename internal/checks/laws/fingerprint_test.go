@@ -73,7 +73,7 @@ func fingerprintOf(parts []behaviourhash.Part) string {
 
 const behaviourChanged = `core %s does something else than before:
 	%s
-If the core should do what it did: the last change of raft/ is a mistake. go test ./raft ./sim/explore may say more.
+If the core should do what it did: the last change of raft/ is a mistake. go test ./raft ./internal/sim/explore may say more.
 If it should not: add a row for core %s to the end of raft/CHANGES.md, with what was found, the seed or script
 that shows it and the regression test, and run
 	go test ./internal/checks/laws -run Core -update

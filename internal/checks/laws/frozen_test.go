@@ -95,7 +95,7 @@ func TestTheFrozenCoreChangesOnlyForAFindingWithARegressionTest(t *testing.T) {
 }
 
 // coresFile holds the rows of raft/CHANGES.md for programs that replay recordings.
-const coresFile = "../../../trace/corechanges_list.go"
+const coresFile = "../../../internal/trace/corechanges_list.go"
 
 func TestProgramsKnowTheListedCores(t *testing.T) {
 	frozen, changes := frozenCore(t)
@@ -116,7 +116,7 @@ func TestProgramsKnowTheListedCores(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(known) != text.String() {
-		t.Error("trace/corechanges_list.go lacks what raft/CHANGES.md lists: go test ./internal/checks/laws -run Core -update")
+		t.Error("internal/trace/corechanges_list.go lacks what raft/CHANGES.md lists: go test ./internal/checks/laws -run Core -update")
 	}
 }
 

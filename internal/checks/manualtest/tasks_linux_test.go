@@ -16,7 +16,7 @@ import (
 var testedElsewhere = map[string]string{
 	"operate/kubernetes.md":    "deploy/test/kubernetes",
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
-	"start/playground.md":      "viewer/test",
+	"start/playground.md":      "internal/viewer/test",
 }
 
 func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // Files returns a function that creates a server's journal, and one that closes all journals and

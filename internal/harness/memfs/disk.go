@@ -7,7 +7,7 @@
 //
 // Invariants:
 //
-//   - Only a sync makes anything durable. Package powercut decides what becomes of the rest, as it does for sim/disk.
+//   - Only a sync makes anything durable. Package powercut decides what becomes of the rest, as it does for internal/sim/disk.
 //   - After Kill, PowerCut, Wipe or RollBack, no earlier mount or handle changes anything, or holds a lock or space.
 //   - The same seed and the same calls give the same bytes.
 //   - Sectors of zeros take no memory, and copies share their sectors.

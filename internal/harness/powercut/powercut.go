@@ -1,5 +1,5 @@
 // Package powercut decides what a power failure does to data that was not synced. It is the model of both simulated
-// disks, sim/disk and internal/harness/memfs.
+// disks, internal/sim/disk and internal/harness/memfs.
 //
 // Each change of a directory, each change of a file's size and each sector meets its fate independently of all others.
 // A decision of zero never loses anything.

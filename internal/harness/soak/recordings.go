@@ -9,8 +9,8 @@ import (
 	"os"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // checkRecordings replays the recordings of all members. It runs after each step, because servers keep only their

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A Page is what viewer/page/incidents.js shows.
+// A Page is what internal/viewer/page/incidents.js shows.
 type Page struct {
 	Headline  string    `json:"headline"` // the gravest incident
 	Summary   string    `json:"summary"`  // the totals, unless there is nothing to count

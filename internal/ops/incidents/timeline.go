@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// A Timeline is a stretch of the history, as viewer/page/timeline.js draws it. Times are in Unix milliseconds.
+// A Timeline is a stretch of the history, as internal/viewer/page/timeline.js draws it. Times are in Unix milliseconds.
 type Timeline struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`

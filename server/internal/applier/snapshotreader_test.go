@@ -9,9 +9,9 @@ import (
 	"testing/iotest"
 	"time"
 
+	simdisk "github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
-	simdisk "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 )

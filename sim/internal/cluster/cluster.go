@@ -8,7 +8,7 @@ package cluster
 import (
 	"runtime/debug"
 
-	"github.com/driftless-raft/driftless/internal/panics"
+	"github.com/driftless-raft/driftless/internal/sim/panics"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/clock"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"

@@ -1,10 +1,10 @@
 package cluster
 
 import (
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // handleRefusedStore is called when a server's write-ahead log can't be opened, and reports whether the server can

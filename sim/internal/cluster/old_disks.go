@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	device "github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/raft"
-	device "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/sim/internal/fifo"
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 	"github.com/driftless-raft/driftless/sim/internal/referencelog"

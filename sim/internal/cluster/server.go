@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/clock"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
@@ -12,7 +13,6 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A Server is one computer of the simulated cluster. It has a driver with its node, a disk, a clock and a state

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // tracedState remembers what the trace has already shown, so that only changes are emitted.

@@ -1,7 +1,7 @@
 package invariants
 
 import (
-	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/sim/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"

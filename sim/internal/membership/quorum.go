@@ -5,8 +5,8 @@ package membership
 import (
 	"math/bits"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // IsQuorum reports whether a set is a majority of the voters and, in a joint

@@ -4,6 +4,7 @@ package runstate
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
@@ -11,7 +12,6 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A RunState holds a run's options, source of random choices, virtual time, event queue, counters and failure.

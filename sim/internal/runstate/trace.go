@@ -1,8 +1,8 @@
 package runstate
 
 import (
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // TraceWrite emits a trace event for a write that a server has submitted.

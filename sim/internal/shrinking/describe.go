@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/driftless-raft/driftless/trace"
+	"github.com/driftless-raft/driftless/internal/trace"
 )
 
 // storyMax is the largest number of steps that the description of a failure shows. A longer description has its middle

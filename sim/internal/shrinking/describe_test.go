@@ -3,7 +3,7 @@ package shrinking
 import (
 	"testing"
 
-	"github.com/driftless-raft/driftless/trace"
+	"github.com/driftless-raft/driftless/internal/trace"
 )
 
 func TestAShrunkStoryMentionsARoutineMessageOnlyIfItHasAnEffect(t *testing.T) {

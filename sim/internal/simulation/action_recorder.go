@@ -3,10 +3,10 @@ package simulation
 import (
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/faults"
 	"github.com/driftless-raft/driftless/sim/internal/network"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // Most actions of a recording stand for events from the event queue. These are the names of the other actions.

@@ -3,6 +3,7 @@ package simulation
 import (
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
@@ -10,7 +11,6 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/faults"
 	"github.com/driftless-raft/driftless/sim/internal/network"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // An actionReplay runs only the events in a list of actions, with the usual servers and checks. Omitting an action

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/journaltest"
-	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/sim/refinement"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
@@ -11,7 +12,6 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 	"github.com/driftless-raft/driftless/sim/internal/workload"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A move is something that a player can do to the cluster. A move takes its arguments from the run's source of random

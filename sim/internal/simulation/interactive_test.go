@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // playable returns options with no faults and no operator, so that only the player disturbs the cluster.

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/storage"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // logOptions returns the options for a cluster on the write-ahead log, with crashes as the only fault. The cache is

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/sim/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/invariants"

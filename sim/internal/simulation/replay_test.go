@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/journaltest"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {

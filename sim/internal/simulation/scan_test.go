@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // A lyingStore misreports its contents. The reference logs of the other checks are unaffected.

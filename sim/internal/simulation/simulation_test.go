@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // expand returns a function that derives options from a seed, and checks every fourth seed against the specification.

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // Checks returns how often each invariant was checked, by name.

@@ -3,8 +3,8 @@ package storage
 import (
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/machine"
 	"github.com/driftless-raft/driftless/sim/internal/runstate"

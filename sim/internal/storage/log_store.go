@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	device "github.com/driftless-raft/driftless/internal/sim/disk"
 	"github.com/driftless-raft/driftless/raft"
-	device "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/options"

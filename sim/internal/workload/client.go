@@ -1,14 +1,14 @@
 package workload
 
 import (
+	"github.com/driftless-raft/driftless/internal/sim/register"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A Client performs one operation at a time on the registers, and sends its commands within a session. It retries a

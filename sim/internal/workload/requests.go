@@ -3,6 +3,8 @@ package workload
 import (
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/sim/register"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
@@ -11,9 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/faults"
 	"github.com/driftless-raft/driftless/sim/internal/fifo"
 	"github.com/driftless-raft/driftless/sim/internal/machine"
-	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // A Proposal is a proposed command whose outcome a client waits for.

@@ -3,8 +3,8 @@ package workload
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // traceClient emits a trace event for the start or the end of a client's operation.

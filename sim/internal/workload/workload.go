@@ -3,13 +3,13 @@
 package workload
 
 import (
+	"github.com/driftless-raft/driftless/internal/sim/register"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/faults"
 	"github.com/driftless-raft/driftless/sim/internal/invariants"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 // A Workload holds the state of a cluster's clients and of its operator.

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/sim/explain"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/sim/explain"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 const shrinkTime = 3 * time.Second

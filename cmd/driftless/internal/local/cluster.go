@@ -20,11 +20,11 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/certificate"
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/internal/wording"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // A Cluster is a directory with all that a cluster on this machine needs:

@@ -9,8 +9,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/browser"
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
 	"github.com/driftless-raft/driftless/internal/progress"
-	"github.com/driftless-raft/driftless/sim/explain"
+	"github.com/driftless-raft/driftless/internal/sim/explain"
 )
 
 // ExplainCommand is `driftless explain`.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/internal/units"
+	"github.com/driftless-raft/driftless/internal/viewer"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/trace"
-	"github.com/driftless-raft/driftless/viewer"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/trace"
+	"github.com/driftless-raft/driftless/internal/viewer"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/trace"
-	"github.com/driftless-raft/driftless/viewer"
 )
 
 // explainFiles explains the recordings named on the command line.

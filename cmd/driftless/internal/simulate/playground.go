@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/browser"
 	"github.com/driftless-raft/driftless/internal/plainhttp"
-	"github.com/driftless-raft/driftless/viewer"
+	"github.com/driftless-raft/driftless/internal/viewer"
 )
 
 // PlaygroundCommand is `driftless playground`.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
-	"github.com/driftless-raft/driftless/viewer"
+	"github.com/driftless-raft/driftless/internal/viewer"
 )
 
 // aPlayground has a simulator that was not built.

@@ -53,7 +53,7 @@ func simulators(interrupted context.Context, s cli.Streams, plain bool) (map[str
 	}
 	made[plainSimulator] = sync.OnceValues(func() ([]byte, error) {
 		return build(interrupted, s, root, plainSimulator, func(file string) []string {
-			return []string{"build", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w", "-o", file, "./viewer/playground"}
+			return []string{"build", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w", "-o", file, "./internal/viewer/playground"}
 		}, "GOOS=wasip1", "GOARCH=wasm")
 	})
 	if plain {
@@ -77,7 +77,7 @@ func simulators(interrupted context.Context, s cli.Streams, plain bool) (map[str
 // sourceOf returns the repository's root, given the compile-time path of a file of this package.
 func sourceOf(file string) (string, error) {
 	root := filepath.Join(filepath.Dir(file), "..", "..", "..", "..")
-	if _, err := os.Stat(filepath.Join(root, "viewer", "playground")); err != nil || !filepath.IsAbs(file) {
+	if _, err := os.Stat(filepath.Join(root, "internal", "viewer", "playground")); err != nil || !filepath.IsAbs(file) {
 		return "", errors.New("this build contains no simulator for browsers, and its source is not here: use a " +
 			"released binary, or run `go run ./cmd/driftless playground` in a clone of the repository")
 	}

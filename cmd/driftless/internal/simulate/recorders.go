@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
 	"github.com/driftless-raft/driftless/internal/recording"
-	"github.com/driftless-raft/driftless/trace"
+	"github.com/driftless-raft/driftless/internal/trace"
 )
 
 // A source is one server's flight recorder.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/internal/units"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 // ReplayCommand is `driftless replay`.
@@ -95,7 +95,7 @@ type ReplayResult struct {
 type replayedServer struct {
 	Server raft.ID      `json:"server"`          // its id
 	Up     bool         `json:"up"`              // it was running
-	State  *trace.State `json:"state,omitempty"` // the state of its Raft core: see trace/README.md
+	State  *trace.State `json:"state,omitempty"` // the state of its Raft core: see internal/trace/README.md
 }
 
 // Run replays a file.

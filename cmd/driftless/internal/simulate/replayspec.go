@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/sim/refinement"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 

@@ -14,7 +14,7 @@ export function request(cluster, command) {
 	throw new Error(`no leader did "${command}": ${answer}`);
 }
 
-// The formats are those of the packages statemachine/session and statemachine/register.
+// The formats are those of the packages statemachine/session and internal/sim/register.
 const [openSession, inSession, addToRegister0, readRegister0, bothDone] = ['01', '02', '0200', '0400', '0201'];
 const encode = (/** @type {number} */ n) => Buffer.from(n.toString(16).padStart(16, '0'), 'hex').reverse().toString('hex');
 const lastNumber = (/** @type {string} */ hex) => Number(Buffer.from(hex.slice(-16), 'hex').readBigUInt64LE());

@@ -52,10 +52,10 @@ test('the firmware runs with quad reads disabled or enabled, and never writes a 
 });
 
 test('a program that allocates does not link', () => {
-	assert.throws(() => build('./embedded/proof/allocating'), /could not find symbol runtime.alloc/);
+	assert.throws(() => build('./embedded/internal/proof/allocating'), /could not find symbol runtime.alloc/);
 });
 
-for (const program of ['./embedded/proof/core', './embedded/proof/server']) {
+for (const program of ['./embedded/internal/proof/core', './embedded/internal/proof/server']) {
 	test(`${program} computes on a Cortex-M0+ what it does on the host`, () => {
 		const flash = new Flash(dataSheet.typical, Math.random);
 		flash.install(build(program));

@@ -24,7 +24,7 @@ import (
 // Packages lists the packages that are instrumented. The Raft core and package wal are left out, because `driftless sim` tests them.
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
-	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",
+	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "internal/datadir/osfile",
 	"server/internal/applier", "typed", "internal/access",
 	"service/internal/apierror", "service/internal/bulk", "service/internal/failures", "service/internal/forwarding",
 	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
