@@ -33,7 +33,7 @@ linters:
     - unconvert
     - unparam
     - usestdlibvars
-    # The laws that a linter can keep (internal/checks/laws keeps the rest).
+    # The laws that a linter can keep (internal/harness/checks/laws keeps the rest).
     - depguard
     - forbidigo
 

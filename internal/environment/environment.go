@@ -9,7 +9,7 @@
 // Invariants:
 //
 //   - The zero Environment is the operating system.
-//   - No other package of the data path opens a file or a socket by itself. internal/checks/laws checks that.
+//   - No other package of the data path opens a file or a socket by itself. internal/harness/checks/laws checks that.
 //   - No public package exports a name for it, so it may change in any release.
 //
 // Timeouts and pauses use package time, which package synctest replaces for all processes alike. Elections, leases and

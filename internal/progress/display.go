@@ -8,7 +8,7 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
-	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/progress/meter"
 )
 
 // A Display shows a step in the last line of a terminal, with a bar if its total is known. It is safe for concurrent

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/checks/released"
 )
 
 func TestAReleasedSummaryWithProblemsAndFailedAnswersIsReadWhole(t *testing.T) {

@@ -1,7 +1,7 @@
 package trace
 
 // listedCores are the cores of raft/CHANGES.md, the oldest first. The list is written by
-// `go test ./internal/checks/laws -run Core -update`.
+// `go test ./internal/harness/checks/laws -run Core -update`.
 var listedCores = []listedCore{
 	{"1d665c0c966c3ca1", ""},
 	{"5cf44aa2eb60adb9", "the choice of a peer to ask for a damaged entry favoured the low slots, so a repair took too long if only the last of many servers had the entry; fetchDamaged now chooses uniformly"},

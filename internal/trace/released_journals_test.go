@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/checks/released"
 	"github.com/driftless-raft/driftless/raft"
 )
 

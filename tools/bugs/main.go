@@ -15,7 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/driftless-raft/driftless/internal/browser"
+	"github.com/driftless-raft/driftless/internal/platform/browser"
 )
 
 // These are the exit codes of a run that fails. Package kong chooses the exit code for an invalid command line.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/checks/manualcode"
+	"github.com/driftless-raft/driftless/internal/harness/checks/manualcode"
 )
 
 //go:embed breaks.txt

@@ -15,7 +15,7 @@
 //  1. Write the version number, such as 1.2.3, into internal/version/VERSION, and add its section to CHANGELOG.md.
 //     Update the other files that name the version with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Commit.
-//  2. If a format has changed, create the release's folder in internal/checks/released/testdata, and run the script
+//  2. If a format has changed, create the release's folder in internal/harness/checks/released/testdata, and run the script
 //     make beside it for that commit, which writes the samples. Name the commit in storage/FORMATS.md.
 //  3. Run .ci/run --all, and fix what fails.
 //  4. In adapters/go.mod, require the last commit by its pseudo-version, which needs no tag. Write it as

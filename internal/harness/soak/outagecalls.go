@@ -12,7 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
 )
 
 // Within these times a server responds to each call, even if the cluster is unavailable, and then with a reason. For

@@ -5,7 +5,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/backupfile"
-	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
 )
 
 func TestABackupMayExceedTheQuotaOnlyByTheReserveForLocks(t *testing.T) {

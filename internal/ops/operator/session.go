@@ -10,8 +10,8 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/formation"
-	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
+	"github.com/driftless-raft/driftless/internal/progress/meter"
 )
 
 // A Target says which cluster an operator means, and how to reach it.

@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/firststate"
-	"github.com/driftless-raft/driftless/internal/formation"
-	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
+	"github.com/driftless-raft/driftless/internal/progress/meter"
 )
 
 // loadTime returns how long loading a snapshot counts as progress. A server can't tell a slow Restore from one that hangs,

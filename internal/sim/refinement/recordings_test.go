@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/checks/released"
 	"github.com/driftless-raft/driftless/internal/harness/journaltest"
 	"github.com/driftless-raft/driftless/internal/sim/refinement"
 	"github.com/driftless-raft/driftless/internal/trace"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )

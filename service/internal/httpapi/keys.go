@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/forwarding"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/operations"
 )

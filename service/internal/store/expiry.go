@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/expiry"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/expiry"
 	"github.com/driftless-raft/driftless/service/internal/hosted"
 	"github.com/driftless-raft/driftless/service/internal/poll"
 	"github.com/driftless-raft/driftless/statemachine/kv"

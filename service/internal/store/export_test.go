@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/expiry"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/expiry"
 	"github.com/driftless-raft/driftless/service/internal/operations"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )

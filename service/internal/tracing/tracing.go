@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/driftless-raft/driftless/internal/errorinfo"
-	"github.com/driftless-raft/driftless/internal/sampling"
+	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol/sampling"
 	"github.com/driftless-raft/driftless/server"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/progress/meter"
 )
 
 // WarnOfContextVariable warns if DRIFTLESS_CONTEXT overrides the current context, because commands would then change a

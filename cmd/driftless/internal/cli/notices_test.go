@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
-	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/progress/meter"
 )
 
 func halfSent() meter.Step { return meter.Bytes(4<<20, 8<<20, "sent") }

@@ -3,7 +3,7 @@ package connect
 import (
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/checks/released"
 )
 
 func TestAReleasedContextStaysBoundToItsCluster(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
+	"github.com/driftless-raft/driftless/internal/ops/formation"
 )
 
 // A Record is the file cluster.json.

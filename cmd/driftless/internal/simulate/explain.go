@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/browser"
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
+	"github.com/driftless-raft/driftless/internal/platform/browser"
 	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/sim/explain"
 )

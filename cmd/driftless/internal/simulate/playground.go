@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/browser"
 	"github.com/driftless-raft/driftless/internal/plainhttp"
+	"github.com/driftless-raft/driftless/internal/platform/browser"
 	"github.com/driftless-raft/driftless/internal/viewer"
 )
 

@@ -72,7 +72,7 @@ for (const program of ['./embedded/internal/proof/core', './embedded/internal/pr
 }
 
 test('a Pico resumes with the flash that 0.6.0 has written', () => {
-	const sample = join(root, 'internal/checks/released/testdata/0.6.0/board');
+	const sample = join(root, 'internal/harness/checks/released/testdata/0.6.0/board');
 	const image = gunzipSync(readFileSync(`${sample}.img.gz`));
 	/** @type {{Said: string[]}} */
 	const { Said: said } = JSON.parse(readFileSync(`${sample}.json`, 'utf8'));

@@ -30,7 +30,7 @@ var Packages = []string{
 	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
 	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
 	"service/internal/budget", "service/internal/requests", "service/internal/store", "service/internal/tracing",
-	"internal/expiry", "internal/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
+	"service/internal/expiry", "internal/ops/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
 }
 
 const importProbe = `; import simProbe "github.com/driftless-raft/driftless/internal/probe"`

@@ -70,7 +70,7 @@ func TestAllLinksLeadSomewhere(t *testing.T) {
 	files := map[string]string{}
 	walkFiles(t, func(name string, _ bool) {
 		// This package's tests make up pages, and what was released can't be corrected.
-		if path.Dir(name) != "internal/checks/laws" && !ofARelease.MatchString(name) && !strings.Contains(name, "node_modules/") {
+		if path.Dir(name) != "internal/harness/checks/laws" && !ofARelease.MatchString(name) && !strings.Contains(name, "node_modules/") {
 			files[name] = readFile(t, name)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
-const root = "../../.."
+const root = "../../../.."
 
 func TestTheCodeThatUsersCopyCompiles(t *testing.T) {
 	got, err := Check(t.Context(), os.DirFS(root), root)

@@ -49,7 +49,7 @@ func TestTheFirstProgramWorksAsThePageSays(t *testing.T) {
 		t.Skip("builds a program: go test without -short")
 	}
 	files, commands := readPage(t, "embed/first-program.md")
-	checkout, err := filepath.Abs("../../..")
+	checkout, err := filepath.Abs("../../../..")
 	if err != nil || len(commands) != 3 {
 		t.Fatalf("%d blocks of commands, want 3; %v", len(commands), err)
 	}

@@ -17,12 +17,12 @@ const modulePath = "github.com/driftless-raft/driftless"
 // moduleRoot returns the folder of the product module's go.mod.
 func moduleRoot(t *testing.T) string {
 	t.Helper()
-	root, err := filepath.Abs(filepath.Join("..", "..", ".."))
+	root, err := filepath.Abs(filepath.Join("..", "..", "..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(root, "go.mod")); err != nil {
-		t.Fatalf("the module's root should be three folders above internal/checks/laws: %v", err)
+		t.Fatalf("the module's root should be three folders above internal/harness/checks/laws: %v", err)
 	}
 	return root
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/checks/behaviourhash"
+	"github.com/driftless-raft/driftless/internal/harness/checks/behaviourhash"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -76,7 +76,7 @@ const behaviourChanged = `core %s does something else than before:
 If the core should do what it did: the last change of raft/ is a mistake. go test ./raft ./internal/sim/explore may say more.
 If it should not: add a row for core %s to the end of raft/CHANGES.md, with what was found, the seed or script
 that shows it and the regression test, and run
-	go test ./internal/checks/laws -run Core -update
+	go test ./internal/harness/checks/laws -run Core -update
 If raft/ is as it was, and the explorer or a script has changed: run that with -same-core, too.`
 
 func TestTheCoreDoesWhatItsFingerprintStandsFor(t *testing.T) {
@@ -98,7 +98,7 @@ func TestTheCoreDoesWhatItsFingerprintStandsFor(t *testing.T) {
 	case len(changed) > 0:
 		t.Errorf(behaviourChanged, known.fingerprint, strings.Join(changed, "\n\t"), fingerprint)
 	case raft.Fingerprint != fingerprint:
-		t.Errorf("raft.Fingerprint is %s, but %s is known to do what this core does: go test ./internal/checks/laws -run Core -update", raft.Fingerprint, fingerprint)
+		t.Errorf("raft.Fingerprint is %s, but %s is known to do what this core does: go test ./internal/harness/checks/laws -run Core -update", raft.Fingerprint, fingerprint)
 	}
 }
 
@@ -114,11 +114,11 @@ func writeCore(t *testing.T, fingerprint string, parts []behaviourhash.Part) {
 
 // Fingerprint is a hash of the core's behaviour on a fixed set of inputs. It changes when the behaviour changes, but
 // not when comments or private names do. raft/CHANGES.md lists the changes. The constant is written by
-// `+"`go test ./internal/checks/laws -run Core -update`"+`.
+// `+"`go test ./internal/harness/checks/laws -run Core -update`"+`.
 const Fingerprint = %q
 `, fingerprint)
 	for name, text := range map[string]string{
-		behaviourFile: text.String(), filepath.Join("..", "..", "..", "raft", "fingerprint.go"): source,
+		behaviourFile: text.String(), filepath.Join("..", "..", "..", "..", "raft", "fingerprint.go"): source,
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-const root = "../../.."
+const root = "../../../.."
 
 const stages = `@core raft wire
 build | | true | 1000

@@ -43,7 +43,7 @@ func (c *checker) checkPage(page, text string) {
 		}
 	}
 	if at := regexp.MustCompile(`(?ms)^== ` + regexp.QuoteMeta(page) + `\n(.*?)(^==|\z)`).FindStringSubmatchIndex(contexts); at != nil {
-		add("internal/checks/manualcode/context.txt", contexts, at[2], at[3])
+		add("internal/harness/checks/manualcode/context.txt", contexts, at[2], at[3])
 	}
 	checked, problems := c.typeCheck(page, files, true)
 	if hasFragment {

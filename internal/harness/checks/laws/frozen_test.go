@@ -56,7 +56,7 @@ func testNames(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
 	function := regexp.MustCompile(`(?m)^func (Test\w+|Fuzz\w+)\(`)
-	err := filepath.WalkDir(filepath.Join("..", "..", ".."), func(path string, _ os.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join("..", "..", "..", ".."), func(path string, _ os.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -75,7 +75,7 @@ func testNames(t *testing.T) map[string]bool {
 // frozenCore returns the fingerprint of the first core that raft/CHANGES.md names, and the changes since.
 func frozenCore(t *testing.T) (fingerprint string, changes []coreChange) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "raft", "CHANGES.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "raft", "CHANGES.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,13 +95,13 @@ func TestTheFrozenCoreChangesOnlyForAFindingWithARegressionTest(t *testing.T) {
 }
 
 // coresFile holds the rows of raft/CHANGES.md for programs that replay recordings.
-const coresFile = "../../../internal/trace/corechanges_list.go"
+const coresFile = "../../../../internal/trace/corechanges_list.go"
 
 func TestProgramsKnowTheListedCores(t *testing.T) {
 	frozen, changes := frozenCore(t)
 	var text strings.Builder
 	text.WriteString("package trace\n\n// listedCores are the cores of raft/CHANGES.md, the oldest first. The list is written by\n" +
-		"// `go test ./internal/checks/laws -run Core -update`.\nvar listedCores = []listedCore{\n")
+		"// `go test ./internal/harness/checks/laws -run Core -update`.\nvar listedCores = []listedCore{\n")
 	for _, c := range append([]coreChange{{fingerprint: frozen}}, changes...) {
 		fmt.Fprintf(&text, "\t{%q, %q},\n", c.fingerprint, c.finding)
 	}
@@ -116,7 +116,7 @@ func TestProgramsKnowTheListedCores(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(known) != text.String() {
-		t.Error("internal/trace/corechanges_list.go lacks what raft/CHANGES.md lists: go test ./internal/checks/laws -run Core -update")
+		t.Error("internal/trace/corechanges_list.go lacks what raft/CHANGES.md lists: go test ./internal/harness/checks/laws -run Core -update")
 	}
 }
 

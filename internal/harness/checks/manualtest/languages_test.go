@@ -26,7 +26,7 @@ import (
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
-var languages = flag.Bool("languages", false, "run the clients in other languages, and nginx; internal/checks/manualtest/install installs their tools")
+var languages = flag.Bool("languages", false, "run the clients in other languages, and nginx; internal/harness/checks/manualtest/install installs their tools")
 
 const runJava = "java -Djava.library.path=. Put"
 
@@ -38,9 +38,9 @@ const languageExamples = "../examples/languages/README.md"
 func prepareClient(t *testing.T, file string) (folder, build string) {
 	t.Helper()
 	if !*languages {
-		t.Skip("needs Python, Node and Java: internal/checks/manualtest/install, and then -languages")
+		t.Skip("needs Python, Node and Java: internal/harness/checks/manualtest/install, and then -languages")
 	}
-	checkout, err := filepath.Abs("../../..")
+	checkout, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -335,7 +335,7 @@ func lossyProxy(t *testing.T, target string, lost *atomic.Int64) string {
 
 func TestAQuietWatchPassesThroughNginx(t *testing.T) {
 	if !*languages {
-		t.Skip("needs nginx: internal/checks/manualtest/install, and then -languages")
+		t.Skip("needs nginx: internal/harness/checks/manualtest/install, and then -languages")
 	}
 	c, folder := servicetest.StartCluster(t, nil, nil), t.TempDir()
 	writeFile(t, folder, "nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid pid; events {}

@@ -24,7 +24,7 @@ func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {
 	programs := buildDriftless(t)
 	const deploy = "operate/deploy.md"
 	for _, pattern := range []string{"start/*", "operate/*", "recover/*", "reference/api"} {
-		pages, err := fs.Glob(os.DirFS("../../../docs"), pattern+".md")
+		pages, err := fs.Glob(os.DirFS("../../../../docs"), pattern+".md")
 		if len(pages) == 0 {
 			t.Fatalf("got no page in %s and %v, want some", pattern, err)
 		}
@@ -51,7 +51,7 @@ func buildDriftless(t *testing.T) string {
 		t.Skip("builds a program: go test without -short")
 	}
 	programs := t.TempDir()
-	if err := shell(t, "../../..", fmt.Sprintf("go build -o %q ./cmd/driftless", programs)).Run(); err != nil {
+	if err := shell(t, "../../../..", fmt.Sprintf("go build -o %q ./cmd/driftless", programs)).Run(); err != nil {
 		t.Fatal(err)
 	}
 	return programs
@@ -63,7 +63,7 @@ var networks atomic.Uint32
 // follow runs steps in one shell in the directory work, and compares what each prints.
 func follow(t *testing.T, programs, work string, steps []step) {
 	t.Helper()
-	checkout, err := filepath.Abs("../../..")
+	checkout, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func follow(t *testing.T, programs, work string, steps []step) {
 	// A server's default address is avoided because it may belong to the developer's own server.
 	local := strings.NewReplacer("10.0.", network, "127.0.0.1:7400", network+"0.1:7400", "/mnt/", work+"/mnt/")
 	var script strings.Builder
-	script.WriteString(readFile(t, "internal/checks/manualtest/testdata/machines.sh"))
+	script.WriteString(readFile(t, "internal/harness/checks/manualtest/testdata/machines.sh"))
 	for i := range steps {
 		fmt.Fprintf(&script, "{\n%s\n} >\"$WORK/output%d\" 2>&1\n", steps[i].script(work), i)
 	}

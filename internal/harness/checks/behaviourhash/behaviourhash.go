@@ -2,7 +2,7 @@
 //
 // A change to package raft that keeps all results is a refactoring. The inputs are seeded
 // clusters with faults, starts from inconsistent disks, all states of some small
-// clusters, and the scripts of package script. internal/checks/laws compares the results with
+// clusters, and the scripts of package script. internal/harness/checks/laws compares the results with
 // the recorded ones.
 package behaviourhash
 

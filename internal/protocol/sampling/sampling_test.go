@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
-	"github.com/driftless-raft/driftless/internal/sampling"
+	"github.com/driftless-raft/driftless/internal/protocol/sampling"
 )
 
 func TestSoManyRequestsASecondAreFollowedHoweverManyThereAre(t *testing.T) {

@@ -16,7 +16,7 @@ func TestTheReadmesSimulationPrintsExactlyWhatItShows(t *testing.T) {
 	if i < 0 {
 		t.Fatal("got no simulation in README.md, want one")
 	}
-	got, err := shell(t, "../../..", steps[i].command).Output()
+	got, err := shell(t, "../../../..", steps[i].command).Output()
 	if want := steps[i].output; err != nil || string(got) != want {
 		t.Errorf("got %v and\n%s\nwant what README.md shows:\n%s", err, got, want)
 	}

@@ -15,7 +15,7 @@ import (
 func TestTheApplicationExamplesRunAgainstDriftlessUp(t *testing.T) {
 	slow.Test(t)
 	programs := buildDriftless(t)
-	pages, err := fs.Glob(os.DirFS("../../../docs"), "program/*.md")
+	pages, err := fs.Glob(os.DirFS("../../../../docs"), "program/*.md")
 	if len(pages) == 0 {
 		t.Fatalf("got no page and %v, want some", err)
 	}
@@ -24,7 +24,7 @@ func TestTheApplicationExamplesRunAgainstDriftlessUp(t *testing.T) {
 	for i, page := range append(pages, languageExamples) {
 		t.Run(page, func(t *testing.T) {
 			if strings.Contains(page, "languages") && !*languages {
-				t.Skip("needs Python, Node and Java: internal/checks/manualtest/install, and then -languages")
+				t.Skip("needs Python, Node and Java: internal/harness/checks/manualtest/install, and then -languages")
 			}
 			t.Parallel()
 			work := t.TempDir()

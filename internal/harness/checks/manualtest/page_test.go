@@ -35,7 +35,7 @@ func readPage(t *testing.T, name string) (files map[string]string, commands []st
 // readFile reads a file of the repository.
 func readFile(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("../../..", name))
+	text, err := os.ReadFile(filepath.Join("../../../..", name))
 	if err != nil {
 		t.Fatal(err)
 	}
