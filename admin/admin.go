@@ -19,9 +19,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/hosting"
-	"github.com/driftless-raft/driftless/internal/loghints"
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
@@ -102,7 +101,7 @@ const defaultClockErrorPPM = 500
 func (c *Config) setDefaults() {
 	c.shieldStatusAt()
 	c.Directory = cmp.Or(c.Directory, hosting.ServerOf(c.Server).Directory())
-	c.Logger = loghints.Wrap(c.Logger)
+	c.Logger = logging.WithHints(c.Logger)
 	c.MaxClockErrorPPM = cmp.Or(c.MaxClockErrorPPM, defaultClockErrorPPM)
 }
 
@@ -117,7 +116,7 @@ func New(config *Config) (*Admin, error) {
 		a.quietest = a.config.Level.Level()
 	}
 	registry, err := a.registry()
-	if invalid := hostcheck.Validate(a.config.Hosts); invalid != nil {
+	if invalid := plainhttp.ValidateHosts(a.config.Hosts); invalid != nil {
 		err = fmt.Errorf("admin: Config.Hosts: %w", invalid)
 	}
 	if err != nil {
@@ -239,7 +238,7 @@ func (a *Admin) keepOutWebSites(next http.Handler) http.Handler {
 	allowed := slices.Concat(a.config.Hosts, []string{a.config.Address}, hosting.ServerOf(a.config.Server).OwnAddresses())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		if err := hostcheck.Check(allowed, r); err != nil && r.TLS == nil {
+		if err := plainhttp.CheckHost(allowed, r); err != nil && r.TLS == nil {
 			respond(w, http.StatusForbidden, err.Error()+"\n")
 			return
 		}

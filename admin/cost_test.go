@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/platform"
 )
 
 // puts has 64 callers put 5,000 times together.
@@ -30,9 +30,9 @@ func (c *cluster) puts() {
 func BenchmarkScrape(b *testing.B) {
 	c := startCluster(b, nil, 0)
 	c.puts()
-	before := cputime.Used()
+	before := platform.CPUTime()
 	for b.Loop() {
 		c.request(1, http.MethodGet, "/metrics", "")
 	}
-	b.ReportMetric(float64(cputime.Used()-before)/float64(b.N), "cpu-ns/op")
+	b.ReportMetric(float64(platform.CPUTime()-before)/float64(b.N), "cpu-ns/op")
 }

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -74,7 +73,7 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 		case err == nil:
 			return answer.GetQuery().GetAnswer(), nil
 		case ctx.Err() != nil:
-			return nil, gaveUp(outcome.Cause(ctx), errorOf(err), false)
+			return nil, gaveUp(protocol.Cause(ctx), errorOf(err), false)
 		case withoutEffect(err).permanent():
 			return nil, withoutEffect(err)
 		}

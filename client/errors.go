@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/internal/clientconn"
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -128,8 +127,8 @@ func (e *Error) permanent() bool {
 }
 
 func init() {
-	outcome.DeclareType[*Error]()
-	outcome.Declare(ErrResponseTooLong)
+	protocol.DeclareOutcomeType[*Error]()
+	protocol.DeclareOutcome(ErrResponseTooLong)
 }
 
 // gaveUp returns the error of a request whose retries were ended by cause, such as the end of its context. last is the

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -38,7 +38,7 @@ func BenchmarkPut(b *testing.B) {
 				b.Fatal(err)
 			}
 			b.SetParallelism(max(load.callers/2, 1))
-			before := cputime.Used()
+			before := platform.CPUTime()
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
@@ -48,7 +48,7 @@ func BenchmarkPut(b *testing.B) {
 					}
 				}
 			})
-			b.ReportMetric(float64((cputime.Used()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((platform.CPUTime()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/probe"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A leaderSearch keeps the leader, or finds it. One caller at a time searches: it sends its own request to one
@@ -69,7 +69,7 @@ func (s *servers) leader(ctx context.Context) (leader *server, searching bool, e
 		case <-found:
 		case <-s.context.Done():
 		case <-ctx.Done():
-			return nil, false, outcome.Cause(ctx)
+			return nil, false, protocol.Cause(ctx)
 		}
 	}
 }

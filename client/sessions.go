@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -52,7 +51,7 @@ func (s *sessionPool) admit(ctx context.Context) *Error {
 	case s.inUse <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		err := gaveUp(outcome.Cause(ctx), nil, false)
+		err := gaveUp(protocol.Cause(ctx), nil, false)
 		if len(s.inUse) == changesMax {
 			err.Message = fmt.Sprintf("the change was not sent: %d others of this client have no answer yet", changesMax)
 		}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -95,8 +95,8 @@ func (e *Error) Is(target error) bool {
 
 // init keeps one request's error from being matched in another's, when it is the cause that ended a shared context.
 func init() {
-	outcome.DeclareType[*Error]()
-	outcome.Declare(ErrNotLeader)
+	protocol.DeclareOutcomeType[*Error]()
+	protocol.DeclareOutcome(ErrNotLeader)
 }
 
 // ErrOldCopy means that a server's data directory was replaced by an older copy, such as a volume snapshot. The server

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
-	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 )
@@ -100,9 +100,9 @@ func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand 
 	case <-ctx.Done():
 		switch {
 		case c.cancel():
-			return &Error{Err: outcome.Cause(ctx)}
+			return &Error{Err: protocol.Cause(ctx)}
 		case isCommand:
-			return &Error{Unknown: true, Err: outcome.Cause(ctx)}
+			return &Error{Unknown: true, Err: protocol.Cause(ctx)}
 		}
 		<-c.done // The function is already running.
 	case <-s.ended:

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -20,7 +20,7 @@ func BenchmarkUnary(b *testing.B) {
 				return err == nil
 			})
 			b.SetParallelism(max(callers/2, 1))
-			before := cputime.Used()
+			before := platform.CPUTime()
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
@@ -30,7 +30,7 @@ func BenchmarkUnary(b *testing.B) {
 					}
 				}
 			})
-			b.ReportMetric(float64((cputime.Used()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((platform.CPUTime()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
 }

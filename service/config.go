@@ -13,9 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/hostcheck"
-	"github.com/driftless-raft/driftless/internal/loghints"
-	"github.com/driftless-raft/driftless/internal/logqueue"
+	"github.com/driftless-raft/driftless/internal/logging"
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/hosted"
@@ -193,7 +192,7 @@ func (c *Config) prepare() error {
 		return errors.New("service: Config.Restore needs Config.Members: without them, use 'driftless cluster restore'")
 	}
 	return cmp.Or(
-		hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers(),
+		plainhttp.ValidateOrigins(c.Origins), plainhttp.ValidateHosts(c.Hosts), c.checkLimits(), c.completeMembers(),
 		c.checkPlaintext(),
 	)
 }
@@ -217,7 +216,7 @@ func (c *Config) checkPlaintext() error {
 
 // setDefaults fills in the settings that the application has left empty. c.Listener must be set already.
 func (c *Config) setDefaults() {
-	c.Server.Logger = logqueue.Wrap(cmp.Or(c.Server.Logger, loghints.Wrap(nil)))
+	c.Server.Logger = logging.Queued(cmp.Or(c.Server.Logger, logging.WithHints(nil)))
 	if c.TLS != nil && (!verifiesClients(c.TLS) || c.TLS.ClientAuth == tls.VerifyClientCertIfGiven) {
 		c.notices = append(c.notices,
 			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")

@@ -14,7 +14,6 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/protocol/errorinfo"
@@ -160,7 +159,7 @@ func programError(ctx context.Context, err error, unknown bool) error {
 	if !unknown && errors.Is(err, server.ErrNotLeader) {
 		cause = server.ErrNotLeader
 	}
-	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(outcome.Cause(ctx), cause)}}
+	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(protocol.Cause(ctx), cause)}}
 }
 
 // A causedError wraps a cause without printing it, because its text describes the cause already.
@@ -191,7 +190,7 @@ func (o *ownSessions) take(ctx context.Context) (*api.Session, error) {
 	select {
 	case o.inUse <- struct{}{}:
 	case <-ctx.Done():
-		return nil, &server.Error{Err: outcome.Cause(ctx)}
+		return nil, &server.Error{Err: protocol.Cause(ctx)}
 	}
 	o.mutex.Lock()
 	defer o.mutex.Unlock()

@@ -9,7 +9,7 @@ import (
 	"reflect"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A RejectionError is an error that the Apply or Query method of a [State] has returned, as the client receives it.
@@ -22,7 +22,7 @@ type RejectionError string
 // Error returns the text of the original error.
 func (r RejectionError) Error() string { return string(r) }
 
-func init() { outcome.DeclareType[RejectionError]() }
+func init() { protocol.DeclareOutcomeType[RejectionError]() }
 
 // A Cluster is the way to the servers that run a [Machine]. It is a [*client.Client], or, in a server's own process, its
 // [*github.com/driftless-raft/driftless/service.Service].

@@ -9,9 +9,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 func TestUpRefusesADirectoryWithServersThatWereSetUpByHand(t *testing.T) {
@@ -20,7 +20,7 @@ func TestUpRefusesADirectoryWithServersThatWereSetUpByHand(t *testing.T) {
 		u := newUser(t)
 		directory := filepath.Join(u.home, "own")
 		for _, name := range names {
-			if err := atomicfile.Create(filepath.Join(directory, name), nil); err != nil {
+			if err := userfile.Create(filepath.Join(directory, name), nil); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -35,7 +35,7 @@ func TestUpWithResetLeavesTheDataOfARunningNode(t *testing.T) {
 	}
 	t.Parallel()
 	u, c := newUser(t), &local.Cluster{Directory: t.TempDir()}
-	if err := errors.Join(c.Load(1), c.Save(), atomicfile.Create(c.Path("node1", "data"), nil)); err != nil {
+	if err := errors.Join(c.Load(1), c.Save(), userfile.Create(c.Path("node1", "data"), nil)); err != nil {
 		t.Fatal(err)
 	}
 	node, err := osfile.Read(c.Path("node1"))

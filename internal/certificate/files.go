@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/driftless-raft/driftless/internal/access"
-	"github.com/driftless-raft/driftless/internal/loghints"
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
@@ -68,7 +68,7 @@ func Open(files Files, failed func(error)) (*Reloader, error) {
 // the files become invalid later. The logger may be nil.
 func OpenIssued(directory, own, authority string, logger *slog.Logger) (*Reloader, error) {
 	files := Files{Authority: filepath.Join(directory, authority), Certificate: filepath.Join(directory, own)}
-	return Open(files, func(err error) { loghints.Wrap(logger).Warn(problems.UnreadableCertificate.Event, "error", err) })
+	return Open(files, func(err error) { logging.WithHints(logger).Warn(problems.UnreadableCertificate.Event, "error", err) })
 }
 
 // stat returns the current metadata of the files.

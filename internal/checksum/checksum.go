@@ -1,4 +1,4 @@
-// Package checksum is CRC-32C, for programs without a heap, too.
+// Package checksum has CRC-32C, also for programs without a heap, and a 64-bit digest.
 package checksum
 
 const polynomial = 0x82f63b78 // Castagnoli's, reflected

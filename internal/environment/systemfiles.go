@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/internal/platform"
 )
 
@@ -115,12 +114,12 @@ func (f SystemFile) DataEnd(size uint64) uint64 { return dataEnd(f.File, size) }
 func (f SystemFile) IsLastReference() bool { return isLastReference(f.File) }
 
 // Lock implements [File].
-func (f SystemFile) Lock() error { return lock.Take(f.File) }
+func (f SystemFile) Lock() error { return platform.Lock(f.File) }
 
 // LockAcrossMachines implements [File].
 func (f SystemFile) LockAcrossMachines(writing bool) error {
-	return lock.TakeAcrossMachines(f.File, writing)
+	return platform.LockAcrossMachines(f.File, writing)
 }
 
 // Release implements [File].
-func (f SystemFile) Release() error { return lock.Release(f.File) }
+func (f SystemFile) Release() error { return platform.Unlock(f.File) }

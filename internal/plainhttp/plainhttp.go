@@ -1,5 +1,5 @@
 // Package plainhttp serves plain HTTP where it is not the API: on the ports for probes, metrics and pages, and when a
-// request has reached a TLS port by mistake.
+// request has reached a TLS port by mistake. It also checks the Host header of every plaintext request.
 package plainhttp
 
 import (

@@ -1,5 +1,3 @@
-// Package platform says what a server can't rely on where it runs: the clock of a virtual machine, and the locks of a
-// network file system.
 package platform
 
 import (

@@ -19,7 +19,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/logging"
 )
 
 const (
@@ -71,7 +71,7 @@ func (p *Problem) Remedy() string {
 func (p *Problem) cause() string {
 	for _, attribute := range []string{"error", "reason"} {
 		if err, is := p.Fact(attribute).(error); is {
-			return ratelog.StableMessage(err)
+			return logging.StableMessage(err)
 		} else if fact := p.Fact(attribute); fact != nil {
 			return fmt.Sprint(fact)
 		}
@@ -89,7 +89,7 @@ type entries struct {
 	mutex    sync.Mutex
 	all      []*entry // the oldest first
 	reserved []*Kind
-	surplus  ratelog.Logger // The problems beyond problemsMax have no entry that remembers what was logged.
+	surplus  logging.RateLimited // The problems beyond problemsMax have no entry that remembers what was logged.
 }
 
 type entry struct {

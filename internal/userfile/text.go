@@ -1,6 +1,7 @@
-// Package userfile reads the small files that people write and copy by hand: settings, contexts and certificates.
+// Package userfile reads the small files that people write and copy by hand: settings, contexts and certificates. It
+// also writes the files that operators keep, atomically.
 //
-// It accepts them as editors and shells save them. Every error names the file that is at fault, and a large file that
+// It accepts files as editors and shells save them. Every error names the file that is at fault, and a large file that
 // was named by mistake is refused without being read to its end.
 package userfile
 

@@ -15,7 +15,6 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/simnames"
 	"github.com/driftless-raft/driftless/internal/trace"
 )
 
@@ -68,7 +67,7 @@ const Near = "near"
 // Record adds an empty recording to the report, labelled with the heading's title, and returns it. The role gives the
 // recording's relation to the first recording, such as [Near].
 func (r *Report) Record(role string, h trace.Heading) *Recording {
-	h.Options = simnames.Clarify(h.Options) // The page shows the options to people.
+	h.Options = trace.ClarifyOptions(h.Options) // The page shows the options to people.
 	recording := &Recording{role: role, title: h.Title}
 	recording.text = base64.NewEncoder(base64.StdEncoding, &recording.packed)
 	recording.zip = gzip.NewWriter(recording.text)

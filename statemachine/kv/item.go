@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/checksum"
 )
 
 // An Item is a key together with its value and revision.
@@ -78,7 +78,7 @@ func (r record) revision() uint64 {
 // size returns the total length of the key and the value.
 func (r record) size() uint64 { return uint64(len(r) - itemBytes) }
 
-func (r record) digest() uint64 { return digest.Of(bytesOfString(string(r))) }
+func (r record) digest() uint64 { return checksum.Digest(bytesOfString(string(r))) }
 
 func (r record) item() Item {
 	key := r.key()

@@ -3,7 +3,7 @@ package kv
 import (
 	"sync/atomic"
 
-	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/checksum"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -109,5 +109,5 @@ func (s *Store) put(item *Item) {
 // Digest returns a hash of the replicated state: the items, their deadlines, the store's clock and its revision. It
 // takes constant time.
 func (s *Store) Digest() uint64 {
-	return digest.Mix(s.view.digest+s.view.expiry.digest+s.view.expiry.clock, s.view.revision)
+	return checksum.Mix(s.view.digest+s.view.expiry.digest+s.view.expiry.clock, s.view.revision)
 }

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // A folder is a destination in the file system. It is never created, because a missing folder may be a share that is not
@@ -61,7 +61,7 @@ func (f folder) read(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (f folder) rename(_ context.Context, from, to string) error {
-	return f.renameDurably(f.path(from), f.path(to), atomicfile.SyncFolder)
+	return f.renameDurably(f.path(from), f.path(to), userfile.SyncFolder)
 }
 
 func (folder) renamesByCopy() bool { return false }

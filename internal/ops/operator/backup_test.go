@@ -14,10 +14,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -132,7 +132,7 @@ func TestABackupFromAServerWaitsForAnElectionToEnd(t *testing.T) {
 
 func TestABackupFailsIfItsNameIsTakenMeanwhile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "monday.backup")
-	if err := atomicfile.Create(name, []byte("older")); err != nil {
+	if err := userfile.Create(name, []byte("older")); err != nil {
 		t.Fatal(err)
 	}
 	_, _, err := (&backupRun{Session: &Session{}}).download(name, nil, &api.BackupResponse{Piece: []byte("newer")}, &slowPieces{})

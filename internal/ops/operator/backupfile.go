@@ -8,9 +8,9 @@ import (
 	"io"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -114,7 +114,7 @@ func (r *InspectResult) WriteText(out io.Writer) {
 
 // WriteBackupFile writes a backup to a new file.
 func WriteBackupFile(files environment.FileSystem, name string, write func(io.Writer) error) error {
-	file, err := atomicfile.NewDraft(files, name)
+	file, err := userfile.NewDraft(files, name)
 	if err != nil {
 		return err
 	}

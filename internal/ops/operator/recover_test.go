@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -42,7 +42,7 @@ func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
 
 func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "saved.backup")
-	if err := atomicfile.Create(name, []byte("newer")); err != nil {
+	if err := userfile.Create(name, []byte("newer")); err != nil {
 		t.Fatal(err)
 	}
 	err := WriteBackupFile(environment.SystemFiles{}, name, func(io.Writer) error { return nil })

@@ -3,7 +3,7 @@ package divergence
 import (
 	"encoding/binary"
 
-	hash "github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/checksum"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -54,11 +54,11 @@ const (
 // Add mixes an applied command and its response into the digest. It leaves State to the caller. isExecuted is false if
 // the response comes from a table of sessions, where an earlier build may have stored it.
 func (d *Digest) Add(index raft.Index, command, response []byte, isExecuted bool) {
-	d.Commands = hash.Mix(hash.Mix(d.Commands, uint64(index)), hash.Of(command))
-	of := hash.Of(response)
-	d.Responses = hash.Mix(d.Responses, of)
+	d.Commands = checksum.Mix(checksum.Mix(d.Commands, uint64(index)), checksum.Digest(command))
+	of := checksum.Digest(response)
+	d.Responses = checksum.Mix(d.Responses, of)
 	if isExecuted {
-		d.Executed += hash.Mix(uint64(index), of)
+		d.Executed += checksum.Mix(uint64(index), of)
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/failures"
@@ -39,7 +39,7 @@ type Guard struct {
 
 	causes                 failures.Causes
 	refusals               atomic.Uint64
-	refusalLog, requestLog ratelog.Logger
+	refusalLog, requestLog logging.RateLimited
 
 	mutex sync.Mutex
 	rules *access.Rules

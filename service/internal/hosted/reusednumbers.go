@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/checksum"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
@@ -43,7 +43,7 @@ var fingerprintSeed = maphash.MakeSeed()
 func fingerprintOf(command []byte) uint64 { return maphash.Bytes(fingerprintSeed, command) | 1 }
 
 func hashesOf(command []byte) (sum, fingerprint uint64) {
-	return digest.Of(command), fingerprintOf(command)
+	return checksum.Digest(command), fingerprintOf(command)
 }
 
 func (c numberedCommand) differsFrom(earlier numberedCommand) bool {
@@ -67,7 +67,7 @@ func (r *reusedNumbers) observe(table *session.Machine, command, response []byte
 		if this.differsFrom(last) {
 			r.mutex.Lock()
 			r.dropped.put(this.fingerprint, struct{}{})
-			r.numbers.put(digest.Mix(id, sequence), struct{}{})
+			r.numbers.put(checksum.Mix(id, sequence), struct{}{})
 			r.mutex.Unlock()
 		}
 		this = last
@@ -93,7 +93,7 @@ func (r *reusedNumbers) forgetEnded(table *session.Machine) {
 func (r *reusedNumbers) isReused(id, sequence uint64) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	_, reused := r.numbers.get(digest.Mix(id, sequence))
+	_, reused := r.numbers.get(checksum.Mix(id, sequence))
 	return reused
 }
 

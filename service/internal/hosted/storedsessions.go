@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/checksum"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -59,7 +59,7 @@ func (*SessionMachine) AppendChange(to []byte, index raft.Index, command, respon
 		return to
 	}
 	header := command[:min(len(command), 1+session.HeaderBytes)]
-	change := hosting.Change{Index: index, Digest: digest.Of(command), Header: header, Response: response}
+	change := hosting.Change{Index: index, Digest: checksum.Digest(command), Header: header, Response: response}
 	return change.Append(to)
 }
 

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/problems"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/failures"
 )
@@ -40,7 +40,7 @@ type Mux struct {
 	// tls is nil for plaintext.
 	tls          *tls.Config
 	problems     *problems.List
-	warnings     ratelog.Logger
+	warnings     logging.RateLimited
 	causes       failures.Causes
 	certificates *failures.Certificates
 	limit        *connectionLimit

@@ -4,7 +4,7 @@ package options
 import (
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/simnames"
+	"github.com/driftless-raft/driftless/internal/trace"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -47,7 +47,7 @@ func (k StoreKind) String() string {
 // Options configure a run. Times are in nanoseconds, and chances are in parts per million. A weight is the relative
 // frequency of one alternative in a random choice. A chance or a weight of zero disables its feature.
 //
-// Some options have another name in recordings: package internal/simnames lists those names.
+// Some options have another name in recordings: package internal/trace lists those names.
 type Options struct {
 	Nodes  uint8     // the number of initial members
 	Spares uint8     // the number of servers that may be added later
@@ -206,7 +206,7 @@ type Options struct {
 func (o Options) String() string {
 	var words []string
 	for _, option := range o.Listed() {
-		words = append(words, simnames.Clear(option.Name)+"="+option.Value)
+		words = append(words, trace.ClearOptionName(option.Name)+"="+option.Value)
 	}
 	return strings.Join(words, " ")
 }

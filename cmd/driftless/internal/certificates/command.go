@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/userfile"
@@ -192,10 +191,10 @@ func (c *Command) authority(name string) (*certificate.Authority, error) {
 	}
 	key, err := authority.KeyPEM()
 	if err == nil {
-		err = atomicfile.Create(secret, key)
+		err = userfile.Create(secret, key)
 	}
 	if err == nil {
-		err = atomicfile.Create(public, authority.PEM())
+		err = userfile.Create(public, authority.PEM())
 	}
 	return authority, err
 }
@@ -233,10 +232,10 @@ func (c *Command) issue(authority *certificate.Authority, order *certificateRequ
 	// The file may also list an earlier CA.
 	trusted, err := userfile.ReadText(filepath.Join(c.Dir, order.authority+".pem"))
 	if err == nil {
-		err = atomicfile.Replace(filepath.Join(filepath.Dir(order.file), order.authority+".pem"), trusted)
+		err = userfile.Replace(filepath.Join(filepath.Dir(order.file), order.authority+".pem"), trusted)
 	}
 	if err == nil {
-		err = atomicfile.Replace(order.file, text)
+		err = userfile.Replace(order.file, text)
 	}
 	return issuedCertificate{order.file, pair.Leaf.NotAfter.UTC().Format(time.RFC3339)}, err
 }

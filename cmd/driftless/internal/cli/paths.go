@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // Exists reports whether a file name is in use. It also returns true if that can't be determined.
-func Exists(name string) bool { return atomicfile.Exists(environment.SystemFiles{}, name) }
+func Exists(name string) bool { return userfile.Exists(environment.SystemFiles{}, name) }
 
 // IsWithin reports whether folder is directory itself or lies below it. It resolves symbolic links only in directory,
 // because the file system of folder may hang.
@@ -39,7 +39,7 @@ func FollowLinks(path string) string {
 
 // WriteFile creates or replaces a file atomically. Only its owner can read the file.
 func WriteFile(name string, write func(io.Writer) error) error {
-	draft, err := atomicfile.NewDraft(environment.SystemFiles{}, name)
+	draft, err := userfile.NewDraft(environment.SystemFiles{}, name)
 	if err != nil {
 		return err
 	}

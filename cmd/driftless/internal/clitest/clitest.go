@@ -12,8 +12,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/certificate"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // ReadText returns the text of a file.
@@ -29,7 +29,7 @@ func ReadText(t *testing.T, path ...string) string {
 // WriteText writes a file, and its directory if need be.
 func WriteText(t *testing.T, path, text string) {
 	t.Helper()
-	if err := atomicfile.Replace(path, []byte(text)); err != nil {
+	if err := userfile.Replace(path, []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 }

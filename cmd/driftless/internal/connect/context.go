@@ -16,11 +16,11 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -42,7 +42,7 @@ func UseContext(name string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Replace(path, []byte(name+"\n"))
+	return userfile.Replace(path, []byte(name+"\n"))
 }
 
 // Save writes a context and removes its pin, so that the context accepts any cluster until its first use.
@@ -58,7 +58,7 @@ func (c *Context) Save() error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Replace(path, append(text, '\n'))
+	return userfile.Replace(path, append(text, '\n'))
 }
 
 // NoKeys is an empty range. The response to it carries the cluster ID, and reading it needs no permission for any key.
@@ -96,7 +96,7 @@ func (c *Context) WritePin(cluster uint64, members []string) error {
 		return err
 	}
 	lines := append([]string{wording.ClusterName(cluster)}, members...)
-	return atomicfile.Replace(contexts.ClusterNumberPath(path), []byte(strings.Join(lines, "\n")+"\n"))
+	return userfile.Replace(contexts.ClusterNumberPath(path), []byte(strings.Join(lines, "\n")+"\n"))
 }
 
 // findMember returns the status of a cluster's member that answers at one of the addresses, or nil.

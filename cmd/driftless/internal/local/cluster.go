@@ -18,12 +18,12 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/internal/ops/formation"
+	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -59,7 +59,7 @@ func Open(directory string) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the cluster's directory can't be written: %w; choose another with --dir", err)
 	}
-	if lock.Take(c.Lock) != nil {
+	if platform.Lock(c.Lock) != nil {
 		pid, _ := io.ReadAll(c.Lock) // The file is empty if its owner is still starting.
 		_ = c.Lock.Close()
 		return nil, fmt.Errorf("process %s already runs the cluster in %s: stop it with Ctrl-C or 'kill %[1]s', or choose another directory with --dir",
@@ -175,7 +175,7 @@ func (c *Cluster) Save() error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Replace(c.Path("cluster.json"), append(text, '\n'))
+	return userfile.Replace(c.Path("cluster.json"), append(text, '\n'))
 }
 
 // awaitStopped waits until no process uses a node's data, since the nodes of a killed 'driftless up' need a moment to
@@ -232,7 +232,7 @@ func (c *Cluster) issueCertificates() error {
 		if err != nil {
 			return err
 		}
-		if err := atomicfile.Replace(c.certificate(name), authority.PEM()); err != nil {
+		if err := userfile.Replace(c.certificate(name), authority.PEM()); err != nil {
 			return err
 		}
 		for owner, at := range hosts {
@@ -240,7 +240,7 @@ func (c *Cluster) issueCertificates() error {
 			if err != nil {
 				return err
 			}
-			if err := atomicfile.Replace(c.certificate(owner), text); err != nil {
+			if err := userfile.Replace(c.certificate(owner), text); err != nil {
 				return err
 			}
 		}
@@ -309,12 +309,12 @@ func (c *Cluster) configure(nodes []localNode) error {
 		if err != nil {
 			return err
 		}
-		if err := atomicfile.Replace(c.Path(fmt.Sprintf("node%d.yaml", n.id)), text); err != nil {
+		if err := userfile.Replace(c.Path(fmt.Sprintf("node%d.yaml", n.id)), text); err != nil {
 			return err
 		}
 	}
 	options := curlOptions + fmt.Sprintf("cacert = %q\ncert = %q\n", c.certificate("ca"), c.certificate("client"))
-	return atomicfile.Replace(c.Path("curl"), []byte(options))
+	return userfile.Replace(c.Path("curl"), []byte(options))
 }
 
 // process returns the process for a node, without starting it. The function started is called after each start, so that

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/datadir/osfile"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {
 	c := &Cluster{Directory: t.TempDir()}
-	if err := atomicfile.Replace(c.Path("node3", "log"), nil); err != nil {
+	if err := userfile.Replace(c.Path("node3", "log"), nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Load(0); err != nil || !slices.Contains(c.Bootstrapped, 1) || !slices.Contains(c.Bootstrapped, 2) {
@@ -32,7 +32,7 @@ func TestALocalClusterIsCreatedOnEmptyVolumes(t *testing.T) {
 
 func TestAResetDeletesAClusterThatHasLostItsPlanAndFirstNode(t *testing.T) {
 	c := &Cluster{Directory: t.TempDir()}
-	err := errors.Join(atomicfile.Create(c.Path("node3", "log"), nil), atomicfile.Create(c.Path("node3.yaml"), nil), c.reset())
+	err := errors.Join(userfile.Create(c.Path("node3", "log"), nil), userfile.Create(c.Path("node3.yaml"), nil), c.reset())
 	if err != nil || cli.Exists(c.Path("node3")) {
 		t.Errorf("%v; the data is there: %v", err, cli.Exists(c.Path("node3")))
 	}
@@ -40,7 +40,7 @@ func TestAResetDeletesAClusterThatHasLostItsPlanAndFirstNode(t *testing.T) {
 
 func TestAResetKeepsTheUsersOwnCertificates(t *testing.T) {
 	c := &Cluster{Directory: t.TempDir()}
-	if err := errors.Join(atomicfile.Create(c.certificate("own"), nil), c.checkOwner(), c.Load(1), c.issueCertificates(), c.checkOwner(), c.reset()); err != nil {
+	if err := errors.Join(userfile.Create(c.certificate("own"), nil), c.checkOwner(), c.Load(1), c.issueCertificates(), c.checkOwner(), c.reset()); err != nil {
 		t.Fatal(err)
 	}
 	if left, _ := filepath.Glob(c.certificate("*")); len(left) != 1 || left[0] != c.certificate("own") {
@@ -50,7 +50,7 @@ func TestAResetKeepsTheUsersOwnCertificates(t *testing.T) {
 
 func TestAResetRefusesToDeleteTheDataOfARunningNode(t *testing.T) {
 	c := &Cluster{Directory: t.TempDir()}
-	if err := errors.Join(c.Load(3), atomicfile.Create(c.Path("node3", "log"), nil)); err != nil {
+	if err := errors.Join(c.Load(3), userfile.Create(c.Path("node3", "log"), nil)); err != nil {
 		t.Fatal(err)
 	}
 	node, err := osfile.Read(c.Path("node3"))

@@ -15,8 +15,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/internal/ops/formation"
+	"github.com/driftless-raft/driftless/internal/platform"
 )
 
 // A Record is the file cluster.json.
@@ -71,7 +71,7 @@ func Process(directory string) (pid int, running bool) {
 		return 0, false
 	}
 	defer file.Close() //nolint:errcheck // it is only read
-	if lock.IsFree(file) {
+	if platform.IsUnlocked(file) {
 		return 0, false
 	}
 	text, _ := io.ReadAll(file)

@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -84,5 +84,5 @@ func (r *joinRecord) write() error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Replace(path, []byte(r.text))
+	return userfile.Replace(path, []byte(r.text))
 }

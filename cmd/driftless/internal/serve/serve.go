@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/hosting"
-	"github.com/driftless-raft/driftless/internal/logqueue"
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/platform/gctuning"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
@@ -54,8 +54,8 @@ var errOrphaned = errors.New("standard input has ended")
 // Run serves until a signal arrives or the server fails.
 func (c *Command) Run(s cli.Streams) error {
 	logger, level := c.logger(s.ErrFile())
-	logger = logqueue.Wrap(logger)
-	defer logqueue.Flush(logger)
+	logger = logging.Queued(logger)
+	defer logging.Flush(logger)
 	configuration, err := c.configuration(logger)
 	early := problems.New(logger) // Problems in this list are logged even if the server does not start.
 	if err == nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -148,10 +148,10 @@ func (s *Settings) checkAddresses() error {
 			return fmt.Errorf("%s is %q, and must be a host and a port, as in 10.0.0.1:7400", field, address)
 		}
 	}
-	if err := hostcheck.ValidateOrigins(s.Origins); err != nil {
+	if err := plainhttp.ValidateOrigins(s.Origins); err != nil {
 		return fmt.Errorf("origins: %w", err)
 	}
-	if err := hostcheck.Validate(s.Hosts); err != nil {
+	if err := plainhttp.ValidateHosts(s.Hosts); err != nil {
 		return fmt.Errorf("hosts: %w", err)
 	}
 	if at, err := url.Parse(s.TraceCollector); s.TraceCollector != "" && (err != nil || at.Host == "") {

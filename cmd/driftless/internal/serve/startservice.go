@@ -11,8 +11,8 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/logging"
 	"github.com/driftless-raft/driftless/internal/problems"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -31,7 +31,7 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 			return nil, nil, err
 		}
 		// OpenTelemetry's own handler would print a plain line for every failed batch, whatever the log's format.
-		var warnings ratelog.Logger
+		var warnings logging.RateLimited
 		otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 			if warnings.Admits("", time.Hour) {
 				configuration.Server.Logger.Warn("traces can't be exported", "error", err)

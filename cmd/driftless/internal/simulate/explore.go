@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/internal/sim/explore"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
@@ -96,7 +96,7 @@ func (c *ExploreCommand) Run(s cli.Streams) error {
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(o.Memory)))
 	}
 	counter := newStateCounter(s.ErrFile())
-	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
+	watch := stopwatch{start: time.Now(), cpu: platform.CPUTime()}
 	result, err := explore.Run(interrupted, o, counter.show)
 	counter.clear()
 	if err != nil {
@@ -141,7 +141,7 @@ func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
 	r := &exploreResult{
 		Distinct: result.Distinct, Generated: result.Generated, Depth: result.Depth,
 		Seconds:       time.Since(watch.start).Seconds(),
-		CPUSeconds:    (cputime.Used() - watch.cpu).Seconds(),
+		CPUSeconds:    (platform.CPUTime() - watch.cpu).Seconds(),
 		BytesPerState: float64(result.Bytes) / float64(max(result.Distinct, 1)),
 		Path:          []string{},
 		Limit:         result.Limit,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
-	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // What is done about a failure, with the bug of the
@@ -87,7 +87,7 @@ func figure8(t *testing.T, root, directory string, more map[string]string) strin
 
 func TestAReplayDoesNotOverwriteItsRecording(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "only.tape")
-	if err := atomicfile.Create(name, nil); err != nil {
+	if err := userfile.Create(name, nil); err != nil {
 		t.Fatal(err)
 	}
 	if (&ReplayCommand{Files: []string{name}, Trace: name}).Validate() == nil {

@@ -21,7 +21,7 @@ var inEnvironment = []string{
 	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
 	"service/internal/budget", "service/internal/requests", "service/internal/store", "service/internal/tracing",
 	"server", "service", "client", "storage/wal", "internal/datadir/osfile", "internal/clientconn", "internal/datadir",
-	"internal/ops/operator", "internal/ops/clusterview", "internal/atomicfile",
+	"internal/ops/operator", "internal/ops/clusterview", "internal/userfile",
 }
 
 var (

@@ -1,2 +1,0 @@
-// Package cputime reports the CPU time of this process.
-package cputime
