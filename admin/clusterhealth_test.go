@@ -57,8 +57,8 @@ func TestAnElectionHasAReasonAndAPreviousLeaderOnlyIfTheServerSawThem(t *testing
 	for _, shown := range leaderships([]server.Leadership{
 		{Leader: 1, Term: 1, TimedOut: true},
 		{Leader: 2, Term: 2, TimedOut: true},
-		{Leader: 3, Term: 3, Asked: true},
-		{Leader: 1, Term: 5, Asked: true},
+		{Leader: 3, Term: 3, Transferred: true},
+		{Leader: 1, Term: 5, Transferred: true},
 		{Leader: 2, Term: 6},
 	}) {
 		got = append(got, shown.Why)

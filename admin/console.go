@@ -152,7 +152,7 @@ func leaderships(known []server.Leadership) []leadershipView {
 		switch {
 		case i == 0:
 			why = "the oldest that this server remembers"
-		case l.Asked:
+		case l.Transferred:
 			why = previous + " had asked it to take over"
 		case l.TimedOut:
 			why = "a majority no longer heard " + previous

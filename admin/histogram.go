@@ -38,8 +38,8 @@ func (h histogram) Write(to *dto.Metric) error {
 	all := uint64(0)
 	for i, count := range h.Counts {
 		all += count
-		octave := i / server.BucketsPerOctave
-		if last := i == len(h.Counts)-1; i%server.BucketsPerOctave == 0 && octave >= firstOctave && !last {
+		octave := i / server.BucketsPerDoubling
+		if last := i == len(h.Counts)-1; i%server.BucketsPerDoubling == 0 && octave >= firstOctave && !last {
 			shown.Bucket = append(shown.Bucket, &dto.Bucket{CumulativeCount: new(all), UpperBound: new(h.Bound(i))})
 		}
 	}

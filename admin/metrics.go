@@ -154,7 +154,7 @@ var metrics = []metric{
 	}},
 	{name: "driftless_log_bytes", unit: "B", help: "Size of the entry data in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
 	{name: "driftless_log_limit_bytes", unit: "B", help: "Maximum size of the entry data in the log. A snapshot " +
-		"normally starts before the log reaches this limit.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
+		"normally starts before the log reaches this limit.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesLimit)) }},
 	{name: "driftless_log_segments", help: "Number of log segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
 	{name: "driftless_log_segment_bytes", unit: "B", help: "Total size of the log segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
 	{name: "driftless_stored_bytes", unit: "B", help: "Size of the stored data that counts towards the quota.", read: func(r *scrape, e emitFunc) {

@@ -86,8 +86,8 @@ func (s *store) LoadSnapshot(into []byte) int {
 	return copy(into, s.SnapshotBytes())
 }
 
-// Tidy implements [embedded.Store]: in memory there is nothing to do ahead of need.
-func (*store) Tidy() bool { return false }
+// Maintain implements [embedded.Store]: in memory there is nothing to do ahead of need.
+func (*store) Maintain() bool { return false }
 
 // newBoard makes a board that has no power. Everything in it follows from the seed.
 func newBoard(c *lockstep.Cluster, number int, seed uint64) *board {

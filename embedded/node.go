@@ -313,7 +313,7 @@ func (n *Node) Poll(now raft.Instant) raft.Instant {
 	}
 	n.noteStanding(now)
 	deadline = min(deadline, n.driver.Deadline(), n.advanceGeneration(now))
-	if deadline > now && n.deps.Store.Tidy() {
+	if deadline > now && n.deps.Store.Maintain() {
 		return now
 	}
 	return deadline

@@ -107,9 +107,9 @@ type ShellExtension interface {
 	// PrintResponse writes a response as text, or returns false to have it
 	// printed in hexadecimal.
 	PrintResponse(to Console, response []byte) bool
-	// Figure returns a metric for the stats command, numbered from 0. An empty
+	// Metric returns a metric for the stats command, numbered from 0. An empty
 	// name ends the list.
-	Figure(number int) (name string, value uint64)
+	Metric(number int) (name string, value uint64)
 }
 
 // Init connects the shell to a node and a console.

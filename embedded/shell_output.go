@@ -234,7 +234,7 @@ func (s *Shell) printStats(tag uint32) {
 	}
 	if s.extension != nil {
 		for number := 0; ; number++ {
-			name, value := s.extension.Figure(number)
+			name, value := s.extension.Metric(number)
 			if name == "" {
 				break
 			}

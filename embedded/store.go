@@ -15,9 +15,9 @@ type Store interface {
 	// LoadSnapshot copies the current snapshot to into and returns its length, or 0 if the snapshot does not fit or is
 	// corrupt.
 	LoadSnapshot(into []byte) int
-	// Tidy does one step of background work, such as erasing the next sector,
+	// Maintain does one step of background work, such as erasing the next sector,
 	// and reports whether more remains.
-	Tidy() bool
+	Maintain() bool
 }
 
 // A Variable is an empty type whose method returns log storage that is held in a package variable. See [StoreIn] for an
@@ -84,5 +84,5 @@ func (s StoreIn[V, S]) TakeSnapshot(i raft.Index, state []byte, taken *raft.Snap
 // LoadSnapshot implements [Store].
 func (s StoreIn[V, S]) LoadSnapshot(into []byte) int { return s.store().LoadSnapshot(into) }
 
-// Tidy implements [Store].
-func (s StoreIn[V, S]) Tidy() bool { return s.store().Tidy() }
+// Maintain implements [Store].
+func (s StoreIn[V, S]) Maintain() bool { return s.store().Maintain() }

@@ -27,9 +27,9 @@ type Call struct {
 	// Staleness, if it is positive, makes a read accept a state that is out of date by at most this duration, as with
 	// [Server.ReadWithin]. A negative Staleness makes the read linearizable.
 	Staleness time.Duration
-	// Look is the function that reads the state machine once a read may proceed. It runs in the server's goroutine, and
-	// must follow the rules that [Server.Read] gives for its function. Look may be nil.
-	Look func()
+	// Read is the function that reads the state machine once a read may proceed. It runs in the server's goroutine, and
+	// must follow the rules that [Server.Read] gives for its function. Read may be nil.
+	Read func()
 	// Trace is the trace that a command belongs to, or zero if the command is not traced. It is ignored if
 	// [Config.Tracer] is nil.
 	Trace Trace
@@ -100,7 +100,7 @@ func (c *Calls) Start(calls []*Call) {
 			r.trace = call.Trace
 		}
 		if call.Command == nil {
-			r.mode, r.staleness, r.read = call.Mode, call.Staleness, call.Look
+			r.mode, r.staleness, r.read = call.Mode, call.Staleness, call.Read
 			if r.staleness > 0 {
 				r.mode = raft.Stale
 			} else if r.staleness < 0 { // ReadWithin does the same.

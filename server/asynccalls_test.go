@@ -33,7 +33,7 @@ func TestCallsRunInOrderAndAreAllAnswered(t *testing.T) {
 			}
 		}
 		var seen uint64
-		all.Start([]*Call{{Mode: raft.Linearizable, Look: func() {
+		all.Start([]*Call{{Mode: raft.Linearizable, Read: func() {
 			var question [2]byte
 			_, seen = register.ParseResponse(c.at(1).machine.Query(question[:register.PutRead(question[:], 3)]))
 		}}})
@@ -62,7 +62,7 @@ func TestACallThatIsStartedAgainDoesWhatItSaysNow(t *testing.T) {
 			{make([]byte, 2<<20), nil, 0, ErrTooLarge},
 			{add, nil, 2, nil},
 		} {
-			call.Command, call.Look = step.command, step.look
+			call.Command, call.Read = step.command, step.look
 			all.Start([]*Call{call})
 			<-over
 			if _, value := register.ParseResponse(call.Response); value != step.value || !errors.Is(call.Err, step.err) {

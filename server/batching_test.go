@@ -84,7 +84,7 @@ func TestNewCommandsAreWrittenWhileEarlierOnesAreApplied(t *testing.T) {
 }
 
 func TestABatchIsLimitedInEntriesAndBytes(t *testing.T) {
-	p := proposals{counters: new(Tally)}
+	p := proposals{counters: new(Counters)}
 	for range raft.MaxBatch + 2 {
 		p.queue = append(p.queue, &request{command: []byte("ab")})
 	}

@@ -64,10 +64,10 @@ func TestACallWithAStalenessIsServedFromAFreshState(t *testing.T) {
 		s.follow("vvv")
 		start, _ := s.newCalls()
 		looks := 0
-		start(&Call{Look: func() { looks++ }})
+		start(&Call{Read: func() { looks++ }})
 		s.Equal("before the leader has answered", looks, 0)
 		s.confirmRead(0)
-		start(&Call{Staleness: time.Second, Look: func() { looks++ }})
+		start(&Call{Staleness: time.Second, Read: func() { looks++ }})
 		s.Equal("after that", looks, 2)
 	})
 }

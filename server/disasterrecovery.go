@@ -55,9 +55,9 @@ type RecoveredData struct {
 	Warning error
 }
 
-// ErrNoStore means that a directory holds no log of a cluster member, for example because its server never bootstrapped
+// ErrNoLog means that a directory holds no log of a cluster member, for example because its server never bootstrapped
 // or joined a cluster. The errors of [ReadForRecovery] and [Recover] wrap it.
-var ErrNoStore = errors.New("the directory has no log of a cluster member")
+var ErrNoLog = errors.New("the directory has no log of a cluster member")
 
 // ReadForRecovery loads the data directory of a stopped server into a state machine, which must be in its initial
 // state. It restores the directory's snapshot, and applies all later entries of the log, whether they were committed or
@@ -69,7 +69,7 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 // If committed is not nil, ReadForRecovery calls it at the point where the state machine has applied the entries that
 // are certainly committed, and no others yet. The state machine and committed are called in the caller's goroutine.
 //
-// ReadForRecovery returns an error if a server is still using the directory, and an error that wraps [ErrNoStore] if
+// ReadForRecovery returns an error if a server is still using the directory, and an error that wraps [ErrNoLog] if
 // the directory holds no member's log. It salvages what it can from a damaged log, and reports the damage in
 // [RecoveredData.Damage]. It rejects a directory that was written through package service, because a service wraps the
 // commands of its state machine. For such a directory, see [Recover].
@@ -297,7 +297,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	var stored raft.Stored
 	log.Stored(&stored)
 	if stored.Identity == (raft.Identity{}) {
-		return ErrNoStore
+		return ErrNoLog
 	}
 	s.Identity, s.Term = stored.Identity, stored.HardState.Term
 	committedUpTo, newest := certainlyCommitted(log, &stored)

@@ -189,7 +189,7 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 		{three().clusterVersion(protocol.NewestFeatureLevel + 1).snapshot(1).removeSegments(), tooNew},
 		{three().letters("?").snapshot(1), "the snapshot at index 1, 29 bytes: " + statemachine.WrongFormat.String()},
 		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
-		{emptyStore(t, inMemory(new(Config))), ErrNoStore.Error()},
+		{emptyStore(t, inMemory(new(Config))), ErrNoLog.Error()},
 	} {
 		if found, _, err := c.store.readForRecovery(); (found == nil) == (err == nil) || !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("case %d: %+v, %v; want %s", i, found, err, c.want)
@@ -198,8 +198,8 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 	if _, err := ReadForRecovery(filepath.Join(t.TempDir(), "missing"), new(fixtures.Letters), func() {}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a directory: %v", err)
 	}
-	if _, err := Recover(t.TempDir(), 0, nil); !errors.Is(err, ErrNoStore) {
-		t.Errorf("a backup of an empty directory: got %v, want %v", err, ErrNoStore)
+	if _, err := Recover(t.TempDir(), 0, nil); !errors.Is(err, ErrNoLog) {
+		t.Errorf("a backup of an empty directory: got %v, want %v", err, ErrNoLog)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 // Durations is a histogram of durations, with exponential buckets. The zero value is an empty histogram.
 //
 // The first bucket holds the durations up to 2⁻²⁰ seconds, which is about a microsecond. The upper bound of each
-// further bucket is about 19% higher, so that the bound doubles every [BucketsPerOctave] buckets, and a quantile can be
+// further bucket is about 19% higher, so that the bound doubles every [BucketsPerDoubling] buckets, and a quantile can be
 // estimated to within 10%. The last bucket has the bound 64 seconds, but also holds all longer durations.
 type Durations struct {
 	// Counts holds the number of durations in each bucket. The counts are not cumulative.
@@ -17,19 +17,19 @@ type Durations struct {
 	Sum time.Duration
 }
 
-// BucketsPerOctave is the number of buckets of [Durations] between any duration and twice that duration.
-const BucketsPerOctave = 4
+// BucketsPerDoubling is the number of buckets of [Durations] between any duration and twice that duration.
+const BucketsPerDoubling = 4
 
 const (
 	firstOctave     = -20
 	lastOctave      = 6
-	durationBuckets = 1 + (lastOctave-firstOctave)*BucketsPerOctave
+	durationBuckets = 1 + (lastOctave-firstOctave)*BucketsPerDoubling
 )
 
 // Bound returns the inclusive upper bound of the bucket Counts[bucket], in seconds. All histograms have the same
 // bounds.
 func (*Durations) Bound(bucket int) float64 {
-	return math.Exp2(firstOctave + float64(bucket)/BucketsPerOctave)
+	return math.Exp2(firstOctave + float64(bucket)/BucketsPerDoubling)
 }
 
 // add counts a duration. It is not safe for concurrent use.
@@ -54,5 +54,5 @@ func bucketOf(took time.Duration) int {
 	case fraction <= 0.8408964152537145:
 		within = -1
 	}
-	return min(max((octave-firstOctave)*BucketsPerOctave+within, 0), durationBuckets-1)
+	return min(max((octave-firstOctave)*BucketsPerDoubling+within, 0), durationBuckets-1)
 }

@@ -12,7 +12,7 @@ import (
 // traces the changes of leader.
 type leaders struct {
 	*replica
-	counters *Tally
+	counters *Counters
 
 	lastRole     role
 	lastRoleAt   time.Time // lastRole was last changed at this time.
@@ -167,10 +167,10 @@ type Leadership struct {
 	// Leaderless is for how long this server had heard no leader before it learned of this leader. That includes a
 	// pause of this server, during which the other servers may have had a leader.
 	Leaderless time.Duration
-	// Asked reports that this server saw the previous leader transfer its leadership.
-	Asked bool
+	// Transferred reports that this server saw the previous leader transfer its leadership.
+	Transferred bool
 	// TimedOut reports that this server saw the election begin because a majority no longer heard a leader. If neither
-	// Asked nor TimedOut is set, this server has missed the election, as a learner always does.
+	// Transferred nor TimedOut is set, this server has missed the election, as a learner always does.
 	TimedOut bool
 }
 
@@ -198,7 +198,7 @@ func (l *leaders) addLeadership(now role, leaderless time.Duration) {
 	asked := l.transferTerm == now.term
 	l.leaderships = append(l.leaderships, Leadership{
 		Leader: now.leader, Term: now.term, Since: l.now, Leaderless: leaderless,
-		Asked: asked, TimedOut: !asked && l.timeoutTerm == now.term,
+		Transferred: asked, TimedOut: !asked && l.timeoutTerm == now.term,
 	})
 }
 

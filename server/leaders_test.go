@@ -48,7 +48,7 @@ func TestAnElectionByTransferHasNoPreVote(t *testing.T) {
 		s.Sleep(time.Second)
 		s.send(2, raft.Message{Kind: raft.VoteReply, Term: 2})
 		s.Equal("spans", describeSpans(s.spans, start), []string{"election 0s-1s", "vote 0s-1s"})
-		s.Equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Asked: true})
+		s.Equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Transferred: true})
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // Metrics holds a server's status, its current measurements, and what it has counted since it started.
 type Metrics struct {
 	Status
-	Tally
+	Counters
 
 	// WaitingCommands and WaitingReads are the numbers of commands and reads that the server has accepted and not yet
 	// responded to.
@@ -23,8 +23,8 @@ type Metrics struct {
 	// Segments is the number of the log's segment files on disk.
 	Segments uint32
 	// SegmentBytes is the total size of the segment files. LogBytes is the size of the data in the log's entries, and
-	// LogBytesMost is the limit on LogBytes.
-	SegmentBytes, LogBytes, LogBytesMost uint64
+	// LogBytesLimit is the limit on LogBytes.
+	SegmentBytes, LogBytes, LogBytesLimit uint64
 	// Recording reports whether the flight recorder is writing: see [Config.JournalBytes].
 	Recording bool
 	// ClockDrift is how much faster a follower's clock runs than its leader's, as a ratio: 0.0001 is 100 ppm. It is
@@ -57,8 +57,8 @@ type PeerMetrics struct {
 	Lost uint64
 }
 
-// A Tally holds the counters and histograms of a server. They all begin at zero when the server starts.
-type Tally struct {
+// Counters holds the counters and histograms of a server. They all begin at zero when the server starts.
+type Counters struct {
 	// CampaignsByTimeout counts the elections that this server has started because it had no leader, and
 	// CampaignsByTransfer those that it has started for a leadership transfer. Pre-votes are not counted.
 	CampaignsByTimeout, CampaignsByTransfer uint64
@@ -115,11 +115,11 @@ func (s *Server) Metrics(ctx context.Context) (*Metrics, error) {
 }
 
 func (m *mainLoop) metrics() *Metrics {
-	f := &Metrics{Status: m.status(), Tally: m.counters}
+	f := &Metrics{Status: m.status(), Counters: m.counters}
 	f.WaitingCommands, f.WaitingReads = m.proposals.count(), m.reads.count()
 	f.Segments, f.SegmentBytes = m.log.Segments()
 	f.LogBytes = m.logSize().Bytes
-	f.LogBytesMost = m.limits.usual.Bytes
+	f.LogBytesLimit = m.limits.usual.Bytes
 	if !m.running {
 		return f
 	}

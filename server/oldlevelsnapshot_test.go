@@ -75,13 +75,13 @@ func TestADatabaseWithAFullLogAtAnOldFeatureLevelStreamsItsSnapshot(t *testing.T
 			got := run(func(s *Server) {
 				database.isBroken.Store(true)
 				time.Sleep(slow.Pick(time.Minute, time.Hour))
-				if got, _ := s.Status(t.Context()); got.Release != level {
-					t.Errorf("got feature level %d while snapshots fail, want %d", got.Release, level)
+				if got, _ := s.Status(t.Context()); got.FeatureLevel != level {
+					t.Errorf("got feature level %d while snapshots fail, want %d", got.FeatureLevel, level)
 				}
 				database.isBroken.Store(false)
 			})
-			if bytes := database.bufferedBytes.Load(); got.Release != protocol.OldestFeatureLevel || bytes > largeDatabaseBytes/4 {
-				t.Errorf("from level %d: got level %d and %d allocated bytes, want level 3 and few bytes", level, got.Release, bytes)
+			if bytes := database.bufferedBytes.Load(); got.FeatureLevel != protocol.OldestFeatureLevel || bytes > largeDatabaseBytes/4 {
+				t.Errorf("from level %d: got level %d and %d allocated bytes, want level 3 and few bytes", level, got.FeatureLevel, bytes)
 			}
 			run(func(*Server) {})
 			if got := database.restoredBytes.Load(); got != largeDatabaseBytes {

@@ -41,7 +41,7 @@ func TestOnlyItsOwnEntryCommitsACommand(t *testing.T) {
 	for _, applied := range []raft.Entry{{Index: 5, Term: 2}, {Index: 5, Term: 4}, {Index: 6, Term: 3}} {
 		r := newRequest()
 		r.index, r.term = 5, 3
-		p := proposals{counters: new(Tally), waiting: []*request{r}}
+		p := proposals{counters: new(Counters), waiting: []*request{r}}
 		if p.applied(&applied, nil, time.Now()); r.err == nil || !errors.Is(r.err, ErrSuperseded) {
 			t.Errorf("after %+v: %v", applied, r.err)
 		}
@@ -71,7 +71,7 @@ func TestACommandOfAnotherTermExpiresAtALeader(t *testing.T) {
 
 func TestACommandOfAnEarlierTermDoesNotDelayLaterAnswers(t *testing.T) {
 	earlier, later := newRequest(), newRequest()
-	p := proposals{counters: new(Tally), batch: []*request{earlier}}
+	p := proposals{counters: new(Counters), batch: []*request{earlier}}
 	p.trackBatch(9, 1)
 	p.batch = []*request{later}
 	p.trackBatch(5, 3) // the log was truncated in between

@@ -107,7 +107,7 @@ func TestWaitingRequestsAreLimited(t *testing.T) {
 		for ; reads < 3*maxWaitingRequests && refused == 0; reads += 1024 { // in no time
 			calls := make([]*Call, 1024)
 			for i := range calls {
-				calls[i] = &Call{Mode: raft.Linearizable, Look: func() {}}
+				calls[i] = &Call{Mode: raft.Linearizable, Read: func() {}}
 			}
 			all.Start(calls)
 			if _, err := leader.server.Status(ctx); err != nil { // it has taken them

@@ -176,7 +176,7 @@ func TestRecoverySurvivesTheLossOfEachFile(t *testing.T) {
 
 func TestRecoveryFailsInADirectoryWithoutAStore(t *testing.T) {
 	t.Parallel()
-	if _, err := service.ReadForRecovery(t.TempDir()); !errors.Is(err, server.ErrNoStore) {
+	if _, err := service.ReadForRecovery(t.TempDir()); !errors.Is(err, server.ErrNoLog) {
 		t.Errorf("of an empty directory: %v", err)
 	}
 	missing := filepath.Join(t.TempDir(), "missing")

@@ -34,7 +34,7 @@ func TestTheServerOfAServiceRefusesCommandsThatLackTheServicesHeader(t *testing.
 					c.Errorf("command %d: %v", i, err)
 				}
 			}
-			calls.Start([]*server.Call{{Look: func() {}}})
+			calls.Start([]*server.Call{{Read: func() {}}})
 			expect.Success(c, <-answered)
 			_, barrier := s.Propose(c.Ctx, nil)
 			expect.Success(c, barrier)

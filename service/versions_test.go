@@ -35,8 +35,8 @@ func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
 		found(3)
 		time.Sleep(time.Minute)
 		_, err := c.NewClient().Transact(fixtures.WithTimeout(c, 10*time.Second), nil, client.Change{Key: "a"})
-		if now := c.Status(c.Leader()); err != nil || now.Release != now.NewestRelease {
-			c.Errorf("release %d of %d is in force, and a transaction gets: %v", now.Release, now.NewestRelease, err)
+		if now := c.Status(c.Leader()); err != nil || now.FeatureLevel != now.MaxFeatureLevel {
+			c.Errorf("release %d of %d is in force, and a transaction gets: %v", now.FeatureLevel, now.MaxFeatureLevel, err)
 		}
 	})
 }

@@ -194,7 +194,7 @@ type erasing struct {
 	due       raft.Instant // when the next is
 }
 
-func (e *erasing) Tidy() bool {
+func (e *erasing) Maintain() bool {
 	if e.fakeBoard.now >= e.due {
 		e.fakeBoard.now += 300 * millisecond
 		e.due = embedded.Never

@@ -42,9 +42,9 @@ type Board struct {
 	// at every start. Otherwise a read can be stale, and an old copy of the flash can go undetected. Take it from a
 	// hardware random number generator, or from the noise of an analogue-to-digital converter.
 	Seed uint64
-	// Figure returns the board's metrics for the shell's stats command,
+	// Metric returns the board's metrics for the shell's stats command,
 	// numbered from 0. An empty name ends the list. It may be nil.
-	Figure func(number int) (name string, value uint64)
+	Metric func(number int) (name string, value uint64)
 }
 
 // A Processor can sleep, has a clock that keeps running during sleep, and has

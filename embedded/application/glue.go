@@ -71,13 +71,13 @@ func (glue) PrintResponse(to embedded.Console, response []byte) bool {
 	return program.PrintResponse != nil && program.PrintResponse(to, response)
 }
 
-// Figure implements [embedded.ShellExtension].
-func (glue) Figure(number int) (name string, value uint64) {
+// Metric implements [embedded.ShellExtension].
+func (glue) Metric(number int) (name string, value uint64) {
 	switch {
 	case number == 0:
 		return "relays", uint64(board.Relays.Driven())
-	case board.Figure != nil:
-		return board.Figure(number - 1)
+	case board.Metric != nil:
+		return board.Metric(number - 1)
 	}
 	return "", 0
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/internal/sim/register"
+	"github.com/driftless-raft/driftless/internal/sim/witness"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
@@ -106,7 +107,7 @@ func (l *appliedLog) unreadEntries() int { return int(l.last) - len(l.entries) }
 // check verifies the applied responses against the register model, and the
 // clients' results against those responses. It needs all entries.
 func (l *appliedLog) check(operations []*operation) error {
-	var w linearizability.Witness
+	var w witness.Witness
 	w.Reset(register.Registers)
 	responses := map[string]string{} // by command
 	for index := uint64(1); index <= l.last; index++ {
@@ -132,7 +133,7 @@ func (l *appliedLog) check(operations []*operation) error {
 		}
 		responses[words[1]] = words[2]
 		at, input, output := parse(wrapped, answer)
-		if rule, what := w.Executed(index, id, sequence, at, input, output); rule != linearizability.Holds {
+		if rule, what := w.Executed(index, id, sequence, at, input, output); rule != witness.Holds {
 			return verdict.FindingError(fmt.Sprintf("%s: %s", rule, what))
 		}
 	}
@@ -140,7 +141,7 @@ func (l *appliedLog) check(operations []*operation) error {
 		if o.session == 0 || o.Unknown {
 			continue
 		}
-		if rule, what := w.Answered(0, o.session, o.sequence, o.Output); rule != linearizability.Holds {
+		if rule, what := w.Answered(0, o.session, o.sequence, o.Output); rule != witness.Holds {
 			return verdict.FindingError(fmt.Sprintf("%s: %s", rule, what))
 		}
 	}

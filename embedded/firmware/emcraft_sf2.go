@@ -29,7 +29,7 @@ func main() {
 	}
 	application.RunBank(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
-		Log: log, Figure: metric, Timing: timing,
+		Log: log, Metric: metric, Timing: timing,
 	})
 }
 
@@ -62,5 +62,5 @@ func metric(number int) (name string, value uint64) {
 	if number == 0 {
 		return "erases", uint64(application.Erases())
 	}
-	return target.StackFigure(number - 1)
+	return target.StackMetric(number - 1)
 }

@@ -17,6 +17,6 @@ func main() {
 	console.Start()
 	application.RunBank(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
-		Log: application.RAMLog(), Figure: target.StackFigure, Timing: timing,
+		Log: application.RAMLog(), Metric: target.StackMetric, Timing: timing,
 	})
 }

@@ -115,9 +115,9 @@ func (b *Blocks) LoadSnapshot(into []byte) int {
 	return copy(into, b.present.bytes)
 }
 
-// Tidy does nothing and returns false, because Blocks has no background work. The interface embedded.Store requires the
+// Maintain does nothing and returns false, because Blocks has no background work. The interface embedded.Store requires the
 // method.
-func (*Blocks) Tidy() bool { return false }
+func (*Blocks) Maintain() bool { return false }
 
 // Write applies a write, which is durable at once.
 func (b *Blocks) Write(w *raft.Write) {

@@ -79,7 +79,7 @@ func TestASnapshotThatIsCorruptOrTooLargeIsNotLoaded(t *testing.T) {
 	_, code := r.Durable()
 	equal(t, "the code", code, raft.StorageFailed)
 	steps := r.device.Steps()
-	equal(t, "a failed log has more to tidy", r.Tidy(), false)
+	equal(t, "a failed log has more to tidy", r.Maintain(), false)
 	equal(t, "steps of the flash", r.device.Steps(), steps)
 }
 

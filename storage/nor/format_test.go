@@ -37,7 +37,7 @@ func atEveryPosition(t *testing.T, look func(restart int, copied *flash.Device))
 			t.Errorf("after %d restarts: the flash was changed", restart)
 		}
 		r.do(r.entries(1, "entry"))
-		r.Tidy()
+		r.Maintain()
 		r.open()
 		r.agree("after a restart")
 	}
@@ -77,7 +77,7 @@ func TestALogThatBeganElsewhereIsNotTakenForAnEmptyFlash(t *testing.T) {
 			}
 			other := &testLog{tb: t, shape: small}
 			other.shape.Sectors = 8
-			if refusal := other.tryOpenOn(shifted{copied, sectors * copied.EraseBlockSize()}); refusal.Reason != nor.OtherPlace {
+			if refusal := other.tryOpenOn(shifted{copied, sectors * copied.EraseBlockSize()}); refusal.Reason != nor.WrongOffset {
 				t.Errorf("after %d restarts, behind %d sectors: %v", restart, sectors, refusal.Reason)
 			}
 		}
@@ -85,7 +85,7 @@ func TestALogThatBeganElsewhereIsNotTakenForAnEmptyFlash(t *testing.T) {
 	back := flash.New(flash.Options{Sectors: 16, SectorBytes: 4096, BlockBytes: 4}, always(0))
 	r := &testLog{tb: t, shape: small}
 	r.openOn(shifted{back, 4096})
-	if refusal := r.tryOpenOn(back); refusal.Reason != nor.OtherPlace {
+	if refusal := r.tryOpenOn(back); refusal.Reason != nor.WrongOffset {
 		t.Errorf("in front of it: %v", refusal.Reason)
 	}
 }

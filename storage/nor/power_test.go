@@ -40,7 +40,7 @@ func script(r *testLog) []func() bool {
 	for term := raft.Term(6); term < 60; term++ {
 		steps = append(steps, plain(hardState(term, 2, 14)))
 		if term%10 == 0 {
-			steps = append(steps, func() bool { r.Tidy(); return !r.device.Off() })
+			steps = append(steps, func() bool { r.Maintain(); return !r.device.Off() })
 		}
 	}
 	return steps
@@ -138,7 +138,7 @@ func (r *testLog) writeOne(draw func(uint64) uint64) bool {
 			return r.try(r.configured(term, members(raft.ID(1+draw(9)))))
 		}
 	case 9:
-		r.Tidy()
+		r.Maintain()
 	case 10:
 		if r.shape.userData > 0 {
 			return r.writeUserData("n" + text(r.shape.userData-1))

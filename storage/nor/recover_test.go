@@ -85,7 +85,7 @@ func TestOnlyTheIntactHeaderOfASectorMakesAFlashALog(t *testing.T) {
 		"a corrupt state":            {sector, 1024, 0, 0, nor.Opened},
 		"another kind":               {vote, 1024, 0, crc(body), nor.Opened},
 		"another kind at a boundary": {vote, 4096 - 32, 0, crc(body), nor.Opened},
-		"the largest shift":          {sector, 0, 64, crc(body), nor.OtherPlace},
+		"the largest shift":          {sector, 0, 64, crc(body), nor.WrongOffset},
 		"a shift of another kind":    {vote, 0, 1, crc(body), nor.Opened},
 	} {
 		header := make([]byte, 32)

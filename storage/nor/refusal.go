@@ -30,9 +30,9 @@ const (
 	Unreadable
 	// Worn means that no sector is left that can be written.
 	Worn
-	// OtherPlace means that the flash holds a log that is shifted by some sectors, because the start of the device has
+	// WrongOffset means that the flash holds a log that is shifted by some sectors, because the start of the device has
 	// moved. The log can still be opened at its original offset, unless it has been overwritten.
-	OtherPlace
+	WrongOffset
 )
 
 // String describes the reason.
@@ -60,7 +60,7 @@ func (r Reason) String() string {
 		return "the flash can't be read"
 	case Worn:
 		return "the flash is worn out"
-	case OtherPlace:
+	case WrongOffset:
 		return "the log in the flash began at another place"
 	}
 	return "unknown reason"

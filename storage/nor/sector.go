@@ -69,10 +69,10 @@ func (l *Log) nextFreeSector() (uint32, bool) {
 	return 0, false
 }
 
-// Tidy erases the next sector in advance, so that writes seldom have to wait for an erase. Call it when the node is
+// Maintain erases the next sector in advance, so that writes seldom have to wait for an erase. Call it when the node is
 // idle, as an embedded.Node does. It blocks for at most one erase, and returns true if that erase failed, so that it
 // should be called again.
-func (l *Log) Tidy() bool {
+func (l *Log) Maintain() bool {
 	s, found := l.nextFreeSector()
 	if !found || l.failure != raft.OK || l.ready {
 		return false

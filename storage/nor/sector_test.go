@@ -195,9 +195,9 @@ func TestAChunkIsReadThoughThePieceBeforeItIsCorrupt(t *testing.T) {
 
 func TestTidyingErasesTheNextSectorOnlyOnce(t *testing.T) {
 	r := filled(t)
-	r.Tidy()
+	r.Maintain()
 	steps := r.device.Steps()
-	r.Tidy()
+	r.Maintain()
 	equal(t, "steps of the flash", r.device.Steps(), steps)
 }
 
@@ -234,7 +234,7 @@ func TestTidyingEndsOnceEveryFreeSectorHasFailed(t *testing.T) {
 	d := &unerasable{r.device, 4}
 	r.openOn(d)
 	for _, d.sector = range []int64{4, 0} {
-		r.Tidy()
+		r.Maintain()
 	}
-	equal(t, "there is more to do", r.Tidy(), false)
+	equal(t, "there is more to do", r.Maintain(), false)
 }

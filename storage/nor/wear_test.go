@@ -53,7 +53,7 @@ func TestAllSectorsWearAlike(t *testing.T) {
 					r.do(hardState(1, 1, r.stored().Last))
 				}
 				r.do(r.entries(1, fmt.Sprintf("%*d", command, i)))
-				r.Tidy()
+				r.Maintain()
 			}
 			r.agree("at the end")
 			least, most := r.erases()
@@ -67,7 +67,7 @@ func TestAllSectorsWearAlike(t *testing.T) {
 
 func TestAWriteFindsItsSectorErasedAheadIfTheLogIsTidied(t *testing.T) {
 	r := newTestLog(t, small, always(0))
-	for r.Tidy() {
+	for r.Maintain() {
 	}
 	for term := raft.Term(1); term < 1000; term++ {
 		before := r.erased()
@@ -75,8 +75,8 @@ func TestAWriteFindsItsSectorErasedAheadIfTheLogIsTidied(t *testing.T) {
 		if r.erased() > before {
 			t.Fatalf("write %d had to wait for an erase", term)
 		}
-		r.Tidy()
-		equal(t, "more to tidy", r.Tidy(), false)
+		r.Maintain()
+		equal(t, "more to tidy", r.Maintain(), false)
 	}
 }
 

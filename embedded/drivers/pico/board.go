@@ -80,7 +80,7 @@ func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 		printLine("\n")
 	}
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
-	board.Log, board.Seed, board.Figure = log, seed(), metric
+	board.Log, board.Seed, board.Metric = log, seed(), metric
 	setTiming(eraseMax, programMax)
 	checkAddress(log)
 	if id := ^get(gpioIn) >> firstIDPin & (1<<idPins - 1); id != 0 {
@@ -143,5 +143,5 @@ func metric(number int) (name string, value uint64) {
 	if number-2 < networkMetrics {
 		return networkMetric(number - 2)
 	}
-	return target.StackFigure(number - 2 - networkMetrics)
+	return target.StackMetric(number - 2 - networkMetrics)
 }

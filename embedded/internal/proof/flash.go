@@ -159,7 +159,7 @@ func (f *flashState) writeRandom() {
 	case 1:
 		f.write.Kind, f.write.Index = raft.WriteTruncate, above+1+raft.Index(r>>8)%(s.Last-above+1)
 	case 2, 3:
-		f.log.Tidy()
+		f.log.Maintain()
 		if s.Last == above || !f.log.TakeSnapshot(s.Last, f.state[:r>>8%flashSnapshot], &f.snapshot) {
 			return
 		}

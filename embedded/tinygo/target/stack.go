@@ -6,10 +6,10 @@ package target
 // measured. Call it first in main.
 func PaintStack() { paintStack() }
 
-// StackFigure returns a metric for the shell's stats command. Number 0 is "stack", the peak stack usage since
+// StackMetric returns a metric for the shell's stats command. Number 0 is "stack", the peak stack usage since
 // [PaintStack], and number 1 is "stacksize", the size of the stack. Both are in bytes. For any other number, the name
 // is empty.
-func StackFigure(number int) (name string, value uint64) {
+func StackMetric(number int) (name string, value uint64) {
 	switch number {
 	case 0:
 		return "stack", uint64(stackUsed())

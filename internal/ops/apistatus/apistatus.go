@@ -19,7 +19,7 @@ func Of(s *server.Status) *api.StatusResponse {
 		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation,
 		Role: s.Role.String(), Term: uint64(s.Term), Leader: uint32(s.Leader.ID),
 		First: uint64(s.First), Last: uint64(s.Last), Durable: uint64(s.Durable), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
-		Members: Members(s), Settled: s.Settled, Core: raft.Fingerprint, Release: s.Release, NewestRelease: s.NewestRelease,
+		Members: Members(s), Settled: s.Settled, Core: raft.Fingerprint, Release: s.FeatureLevel, NewestRelease: s.MaxFeatureLevel,
 	}
 }
 
@@ -37,7 +37,7 @@ func Members(status *server.Status) []*api.Member {
 		}
 		members = append(members, &api.Member{
 			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress, Part: part, Match: uint64(m.Match),
-			NewestRelease: m.NewestRelease, Version: m.Version, Differs: uint64(m.Differs), Stalled: m.Stalled,
+			NewestRelease: m.MaxFeatureLevel, Version: m.Version, Differs: uint64(m.Differs), Stalled: m.Stalled,
 			NewestMachineVersion: m.NewestMachineVersion, Restarts: uint32(m.Restarts),
 		})
 		if status.Role == raft.Leader {

@@ -214,7 +214,7 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		// Get is the only read that is batched, because other reads cost more than a goroutine does.
 		r.call.Mode, r.call.Staleness = ModeOf(o.GetFreshness(), o.GetStalenessMaxMs())
 		// The call only waits for the read consistency. The store is read when the response is sent.
-		r.call.Look = func() {}
+		r.call.Read = func() {}
 
 		// A lease read is not batched, because it needs a second call if the server has no lease.
 		return r.call.Mode != raft.Lease && p.handler.admit(&demand{machine: hosting.Store, invalid: o.Check()}) == nil

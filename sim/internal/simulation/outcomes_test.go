@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/linearizability"
+	"github.com/driftless-raft/driftless/internal/sim/witness"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
@@ -20,8 +20,8 @@ func TestExactlyTheInvariantsThatCanFailAreListed(t *testing.T) {
 			t.Errorf("nothing says what %s is for", rule)
 		}
 	}
-	for _, rule := range []linearizability.Rule{
-		linearizability.ExactlyOnce, linearizability.Effect, linearizability.RealTime, linearizability.Value,
+	for _, rule := range []witness.Rule{
+		witness.ExactlyOnce, witness.Effect, witness.RealTime, witness.Value,
 	} {
 		if rules.Classes[string(rule)] != rules.Outcome {
 			t.Errorf("%s is no outcome", rule)

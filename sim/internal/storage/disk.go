@@ -262,8 +262,8 @@ func (d *Disk) Flush() {
 	if d.Wal != nil {
 		d.Wal.Log.Flush()
 	}
-	// Tidy erases a sector in advance. It is called only now and then, so that some writes find no erased sector.
+	// Maintain erases a sector in advance. It is called only now and then, so that some writes find no erased sector.
 	if d.Flash != nil && d.Run.Events%4 == 0 {
-		d.Flash.log.Tidy()
+		d.Flash.log.Maintain()
 	}
 }

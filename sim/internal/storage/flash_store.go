@@ -78,7 +78,7 @@ func (s *flashStore) crash(d *Disk) {
 	run := s.run
 	if !s.Device.Off() && s.Draw(4) == 3 {
 		s.Device.CutAfter(s.Draw(flash.EraseSteps))
-		s.log.Tidy()
+		s.log.Maintain()
 	}
 	for {
 		if s.Device.Off() {

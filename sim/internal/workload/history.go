@@ -2,6 +2,7 @@ package workload
 
 import (
 	"github.com/driftless-raft/driftless/internal/sim/register"
+	"github.com/driftless-raft/driftless/internal/sim/witness"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
@@ -112,15 +113,15 @@ func (h *history) add(c *Client, o linearizability.RegisterOperation) {
 	h.operations[c.register] = append(h.operations[c.register], o)
 }
 
-// failIfBroken takes the results of a check by [linearizability.Witness], and fails the run if they report a violation.
-func (w *Workload) failIfBroken(rule linearizability.Rule, sentence string) {
-	if rule != linearizability.Holds {
+// failIfBroken takes the results of a check by [witness.Witness], and fails the run if they report a violation.
+func (w *Workload) failIfBroken(rule witness.Rule, sentence string) {
+	if rule != witness.Holds {
 		w.Fail(string(rule), "%s", sentence)
 	}
 }
 
 // Executed is called when the first server applies an entry. If the entry's command has reached the registers, Executed
-// reports the command to the [linearizability.Witness], which thereby learns the order in which commands take effect.
+// reports the command to the [witness.Witness], which thereby learns the order in which commands take effect.
 func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 	id, sequence, command, ok := session.ParseCommand(machine.CommandOf(e.Data))
 	if e.Kind != raft.Command || !ok {

@@ -4,7 +4,7 @@ package workload
 
 import (
 	"github.com/driftless-raft/driftless/internal/sim/register"
-	"github.com/driftless-raft/driftless/linearizability"
+	"github.com/driftless-raft/driftless/internal/sim/witness"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/faults"
@@ -31,9 +31,9 @@ type Workload struct {
 	Batch      [raft.MaxBatch]raft.Entry
 
 	History   history
-	witness   linearizability.Witness // checks responses as they arrive, against the order of the commands in the log
-	Searches  uint64                  // the number of searches for a linearization of a history
-	Undecided uint64                  // the number of histories whose search was given up as too long
+	witness   witness.Witness // checks responses as they arrive, against the order of the commands in the log
+	Searches  uint64          // the number of searches for a linearization of a history
+	Undecided uint64          // the number of histories whose search was given up as too long
 
 	Custom     Custom // the custom workload that replaces the registers, or nil
 	customLost int    // the number of the custom workload's abandoned commands that may still take effect

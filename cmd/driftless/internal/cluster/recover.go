@@ -83,7 +83,7 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 	}
 	left, err := r.readDirectories(s)
 	switch {
-	case errors.Is(err, server.ErrNoStore), errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, server.ErrNoLog), errors.Is(err, fs.ErrNotExist):
 		return s.Fail(cli.ExitUsage, err)
 	case err != nil:
 		return s.Fail(cli.ExitRefused, err)

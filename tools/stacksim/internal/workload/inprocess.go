@@ -35,7 +35,7 @@ func (c *inProcessCaller) send(ctx context.Context, r *request) (model.Outcome, 
 	}
 	call := cmp.Or(c.idle, &server.Call{})
 	var read []byte
-	c.idle, call.Command, call.Look = nil, nil, func() { read = bytes.Clone(p.StateMachine.Machine.Query(c.encode(r))) }
+	c.idle, call.Command, call.Read = nil, nil, func() { read = bytes.Clone(p.StateMachine.Machine.Query(c.encode(r))) }
 	call.Mode, call.Staleness = r.mode()
 	if r.writes() {
 		call.Command = c.encode(r)
@@ -115,7 +115,7 @@ func callAndWait(ctx context.Context, s *server.Server, call *server.Call) ([]by
 	case call.Command != nil:
 		return s.Propose(ctx, call.Command)
 	case call.Staleness != 0:
-		return nil, s.ReadWithin(ctx, call.Staleness, call.Look)
+		return nil, s.ReadWithin(ctx, call.Staleness, call.Read)
 	}
-	return nil, s.Read(ctx, call.Mode, call.Look)
+	return nil, s.Read(ctx, call.Mode, call.Read)
 }

@@ -1,9 +1,18 @@
-package linearizability
+// Package witness checks clients' responses against the order in which the cluster applied the commands.
+//
+// Because it knows that order, it compares each response only once, at a cost of a few nanoseconds, and detects a
+// violation sooner than [linearizability.Check]. It is also stricter, because it rejects a history that can be explained
+// only by an order other than the log's.
+package witness
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/driftless-raft/driftless/linearizability"
+)
 
 // A Witness checks the responses that clients receive against the order in which a cluster applied its commands. The
-// cluster's state must be a set of registers that behave like [Register]. Each command is identified by its session and
+// cluster's state must be a set of registers that behave like [linearizability.Register]. Each command is identified by its session and
 // its sequence number within that session.
 //
 // Call [Witness.Reset] first. Then report events as they happen: [Witness.Executed] when a command is applied,
@@ -40,7 +49,7 @@ type command struct{ session, sequence uint64 }
 
 type execution struct {
 	index  uint64
-	output RegisterOutput
+	output linearizability.RegisterOutput
 }
 
 // A history lists a register's value after each command that was applied to it, in the order of the log.
@@ -69,7 +78,7 @@ func (w *Witness) Told() uint64 { return w.observed }
 // Executed records that the command in the log entry at index was applied to a register, with the output out. Call it
 // only for the first server that applies the entry, in the order of the indexes, and not for a retry that the session
 // has deduplicated. It checks that the command has not taken effect before, and that its output is correct.
-func (w *Witness) Executed(index, session, sequence uint64, register int, in RegisterInput, out RegisterOutput) (Rule, string) {
+func (w *Witness) Executed(index, session, sequence uint64, register int, in linearizability.RegisterInput, out linearizability.RegisterOutput) (Rule, string) {
 	c := command{session, sequence}
 	if before, twice := w.executions[c]; twice {
 		return ExactlyOnce, fmt.Sprintf("command %d of session %d was carried out at %d and again at %d",
@@ -80,7 +89,7 @@ func (w *Witness) Executed(index, session, sequence uint64, register int, in Reg
 	want := in.After((*h)[len(*h)-1].value)
 	if out != want {
 		return Effect, fmt.Sprintf("at %d register %d %s, but held %d before",
-			index, register, Register.Describe(in, out, false), (*h)[len(*h)-1].value)
+			index, register, linearizability.Register.Describe(in, out, false), (*h)[len(*h)-1].value)
 	}
 	*h = append(*h, struct{ index, value uint64 }{index, out.Value})
 	return Holds, ""
@@ -89,7 +98,7 @@ func (w *Witness) Executed(index, session, sequence uint64, register int, in Reg
 // Answered checks the response out that a client received to a command. The argument floor is the result of
 // [Witness.Told] from when the client first sent the command. The command must have been applied at a later index, and
 // with the same output.
-func (w *Witness) Answered(floor, session, sequence uint64, out RegisterOutput) (Rule, string) {
+func (w *Witness) Answered(floor, session, sequence uint64, out linearizability.RegisterOutput) (Rule, string) {
 	e, executed := w.executions[command{session, sequence}]
 	switch {
 	case !executed:
