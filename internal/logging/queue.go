@@ -21,7 +21,7 @@ const (
 	flushTimeout = time.Second
 )
 
-// Queued returns a logger that writes to the given logger through a queue, and adds the hints of package loghints. A
+// Queued returns a logger that writes to the given logger through a queue, and adds the [Hints]. A
 // logger that is already wrapped is returned as it is.
 func Queued(logger *slog.Logger) *slog.Logger {
 	if _, is := logger.Handler().(queueHandler); is {
