@@ -31,28 +31,27 @@ func saw(w *witness.Witness, floor, index uint64, register int, value uint64, st
 }
 
 func TestAWitnessNoticesWhatNoClientMayBeTold(t *testing.T) {
-	type witness = witness.Witness
 	type rule = witness.Rule
 	for name, c := range map[string]struct {
-		tell func(w *witness) rule
+		tell func(w *witness.Witness) rule
 		want rule
 	}{
-		"a command answered":                   {func(w *witness) rule { return answered(w, 0, 1, 1) }, witness.Holds},
-		"one answered that came before it":     {func(w *witness) rule { return answered(w, 5, 1, 1) }, witness.RealTime},
-		"one answered with another value":      {func(w *witness) rule { return answered(w, 0, 1, 2) }, witness.Effect},
-		"one answered that never ran":          {func(w *witness) rule { return answered(w, 0, 9, 1) }, witness.ExactlyOnce},
-		"a command that runs twice":            {func(w *witness) rule { return add(w, 7, 1, 1, 3) }, witness.ExactlyOnce},
-		"another command":                      {func(w *witness) rule { return add(w, 7, 1, 2, 3) }, witness.Holds},
-		"a command that does another thing":    {func(w *witness) rule { return add(w, 7, 1, 2, 4) }, witness.Effect},
-		"a read of the newest":                 {func(w *witness) rule { return saw(w, 6, 6, 2, 2, false) }, witness.Holds},
-		"a read of an earlier state":           {func(w *witness) rule { return saw(w, 0, 5, 2, 1, true) }, witness.Holds},
-		"a read of the state before all":       {func(w *witness) rule { return saw(w, 0, 4, 2, 0, true) }, witness.Holds},
-		"a read of what was never there":       {func(w *witness) rule { return saw(w, 0, 6, 2, 9, true) }, witness.Value},
-		"a read of an earlier state than told": {func(w *witness) rule { return saw(w, 6, 5, 2, 1, false) }, witness.RealTime},
-		"a read of a register never written":   {func(w *witness) rule { return saw(w, 0, 6, 3, 0, false) }, witness.Holds},
-		"a value in a register never written":  {func(w *witness) rule { return saw(w, 0, 6, 3, 1, false) }, witness.Value},
+		"a command answered":                   {func(w *witness.Witness) rule { return answered(w, 0, 1, 1) }, witness.Holds},
+		"one answered that came before it":     {func(w *witness.Witness) rule { return answered(w, 5, 1, 1) }, witness.RealTime},
+		"one answered with another value":      {func(w *witness.Witness) rule { return answered(w, 0, 1, 2) }, witness.Effect},
+		"one answered that never ran":          {func(w *witness.Witness) rule { return answered(w, 0, 9, 1) }, witness.ExactlyOnce},
+		"a command that runs twice":            {func(w *witness.Witness) rule { return add(w, 7, 1, 1, 3) }, witness.ExactlyOnce},
+		"another command":                      {func(w *witness.Witness) rule { return add(w, 7, 1, 2, 3) }, witness.Holds},
+		"a command that does another thing":    {func(w *witness.Witness) rule { return add(w, 7, 1, 2, 4) }, witness.Effect},
+		"a read of the newest":                 {func(w *witness.Witness) rule { return saw(w, 6, 6, 2, 2, false) }, witness.Holds},
+		"a read of an earlier state":           {func(w *witness.Witness) rule { return saw(w, 0, 5, 2, 1, true) }, witness.Holds},
+		"a read of the state before all":       {func(w *witness.Witness) rule { return saw(w, 0, 4, 2, 0, true) }, witness.Holds},
+		"a read of what was never there":       {func(w *witness.Witness) rule { return saw(w, 0, 6, 2, 9, true) }, witness.Value},
+		"a read of an earlier state than told": {func(w *witness.Witness) rule { return saw(w, 6, 5, 2, 1, false) }, witness.RealTime},
+		"a read of a register never written":   {func(w *witness.Witness) rule { return saw(w, 0, 6, 3, 0, false) }, witness.Holds},
+		"a value in a register never written":  {func(w *witness.Witness) rule { return saw(w, 0, 6, 3, 1, false) }, witness.Value},
 	} {
-		var w witness
+		var w witness.Witness
 		w.Reset(4)
 		if broken := add(&w, 5, 1, 1, 1) + add(&w, 6, 3, 1, 2); broken != witness.Holds {
 			t.Fatal(broken)

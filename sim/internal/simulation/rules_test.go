@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/linearizability"
+	"github.com/driftless-raft/driftless/internal/sim/witness"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
@@ -21,8 +21,8 @@ func rulesInSource(t *testing.T) map[string]bool {
 		t.Fatal(err)
 	}
 	found := map[string]bool{}
-	for _, rule := range []linearizability.Rule{
-		linearizability.ExactlyOnce, linearizability.Effect, linearizability.RealTime, linearizability.Value,
+	for _, rule := range []witness.Rule{
+		witness.ExactlyOnce, witness.Effect, witness.RealTime, witness.Value,
 	} {
 		found[string(rule)] = true
 	}
