@@ -22,7 +22,7 @@ var (
 // longSweep is how many seeds must evaluate every counted rule.
 const longSweep = 200
 
-// Each seed draws boards, sizes, requests and faults, and runs twice. README.md lists what is checked.
+// Each seed draws boards, sizes, requests and faults, and runs twice. TESTING.md lists what is checked.
 func TestBoardsKeepTheirPromisesUnderSeededFaults(t *testing.T) {
 	events, failures := map[string]int{}, 0
 	for seed := *firstSeed; seed < *firstSeed+*seedCount && failures < 10; seed++ {

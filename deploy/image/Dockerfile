@@ -2,7 +2,7 @@
 #
 #   docker build --file deploy/image/Dockerfile --tag registry.example.org/driftless:VERSION .
 #
-# The build needs BuildKit, and cross-compiles for the architecture in --platform. docs/operate/kubernetes.md shows a
+# The build needs BuildKit, and cross-compiles for the architecture in --platform. deploy/helm/README.md shows a
 # multi-architecture build. The image is assembled by tools/release, so its files are byte for byte those of a release
 # of the same commit.
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build

@@ -118,7 +118,7 @@ const (
 // member again within a quarter of this window, or one reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
 
-// The kinds of impairments that a server reports. docs/recover/runbooks.md explains them.
+// The kinds of impairments that a server reports. docs/reference/problems.md explains them.
 const (
 	HungDisk    = "hung-disk"
 	FullDisk    = "full-disk"

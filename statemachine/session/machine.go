@@ -43,7 +43,7 @@ func CellBytes(response int) int { return 1 + response }
 // Machine is not safe for concurrent use.
 //
 // Package service has its own sessions, so you need a Machine only with package server or on a board. See
-// docs/reference/library.md for how the wrapper affects optional interfaces.
+// statemachine/README.md for how the wrapper affects optional interfaces.
 type Machine struct {
 	wrapped statemachine.Machine
 	// slots has an element for each session that may be open. The first count elements are in use, sorted by ID.
