@@ -194,3 +194,15 @@ func TestTheOriginalRunCanBeReachedFromAnyBranch(t *testing.T) {
 	page.click(".undo")
 	page.shows("#hash", want)
 }
+
+func TestTheLeaderShowsThatItHasTheFocus(t *testing.T) {
+	page := open(t, playground(t)+pausedSession, 1280, 800, "light")
+	page.do(chromedp.KeyEvent(kb.Tab))
+	ask[any](page, `document.querySelector(".machine.leader").focus()`)
+	page.picture("focus")
+	const marked = `[...document.querySelectorAll(".machine")]
+		.filter((server) => getComputedStyle(server.querySelector(".body")).outlineStyle !== "none").map((server) => server.classList.value).join()`
+	if got := ask[string](page, marked); !strings.Contains(got, "leader") || strings.Contains(got, ",") {
+		t.Errorf("got a mark on %q, want one on the leader alone", got)
+	}
+}
