@@ -11,10 +11,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/incidents"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -65,6 +67,8 @@ func (in *injector) monitorRequests(send func() error) (stop func()) {
 		for open := -1; seeded.Sleep(ctx, 100*time.Millisecond); {
 			begun := in.Now()
 			switch err := send(); {
+			case workload.ReasonOf(err) == protocol.NoCluster:
+				open = -1 // docs/recover/explain.md says that the refusals of an empty server are never reported.
 			case err == nil && in.Now()-begun < noticedFrom:
 				open = -1
 			case open < 0:

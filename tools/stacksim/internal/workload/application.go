@@ -178,7 +178,7 @@ func (a *application) watchAfresh(ctx context.Context) {
 	a.renewClient()
 	cluster, after, began := w.Cluster, tick-1-rand.N(min(tick, 300)), w.Now()
 	err := a.watch(ctx, cluster, after)
-	if reasonOf(err) == protocol.Forgotten && w.FailoverAllowance == 0 && w.FailoverStart()+FailoverTime < began && a.hasRoute() {
+	if ReasonOf(err) == protocol.Forgotten && w.FailoverAllowance == 0 && w.FailoverStart()+FailoverTime < began && a.hasRoute() {
 		a.hosts[1].checkNoneRemembers(w.Model.Watch(a.name, tickKey, cluster, after), cluster)
 	}
 }
@@ -231,7 +231,7 @@ func (a *application) call(do func() error) error {
 	a.triedAt = max(a.triedAt, calledAt)
 	a.calledAt = 0
 	a.err = err
-	if slices.Contains([]string{protocol.QuotaExceeded, protocol.SessionEnded}, reasonOf(err)) {
+	if slices.Contains([]string{protocol.QuotaExceeded, protocol.SessionEnded}, ReasonOf(err)) {
 		a.world.Exempt(result.AtLimit)
 		a.noteServed()
 	} else if err == nil {

@@ -107,12 +107,12 @@ func (d *directCaller) sendInSession(ctx context.Context, to destination, r *req
 		switch {
 		case outcomeOf(err) == model.Answered:
 			return model.Answered, err
-		case reuses && reasonOf(err) == protocol.SessionOvertaken:
+		case reuses && ReasonOf(err) == protocol.SessionOvertaken:
 			return outcome, errNumberReused
-		case reasonOf(err) == protocol.SessionEnded:
+		case ReasonOf(err) == protocol.SessionEnded:
 			d.session = 0
 			return outcome, err
-		case !d.mayFailWith(r, err), reasonOf(err) == protocol.NotAllowed:
+		case !d.mayFailWith(r, err), ReasonOf(err) == protocol.NotAllowed:
 			return outcome, err // Don't retry, so that checkOutcome sees this error.
 		case outcomeOf(err) == model.Unknown:
 			outcome = model.Unknown
@@ -125,7 +125,7 @@ func (d *directCaller) sendInSession(ctx context.Context, to destination, r *req
 
 // outcomeOf returns what a caller may conclude from the error of one attempt, according to docs/reference/errors.md.
 func outcomeOf(err error) model.Outcome {
-	switch reason := reasonOf(err); {
+	switch reason := ReasonOf(err); {
 	case err == nil || reason == protocol.ResponseTooLong:
 		return model.Answered
 	case reason == "" || reason == protocol.OutcomeUnknown:
@@ -134,7 +134,8 @@ func outcomeOf(err error) model.Outcome {
 	return model.Refused
 }
 
-func reasonOf(err error) string {
+// ReasonOf returns the reason of an error from any route, or "" if no server has given one.
+func ReasonOf(err error) string {
 	if failure, is := errors.AsType[*httpError](err); is {
 		return failure.Reason
 	}

@@ -27,7 +27,7 @@ func (h *host) newLastingClient() *lastingClient {
 // replaceIfRefused reports whether a client has refused an empty cluster that has replaced its own. The host then creates
 // a new client, as the error advises.
 func (h *host) replaceIfRefused(c *lastingClient, err error) bool {
-	isRefused := reasonOf(err) == protocol.WrongCluster && h.world.Model.HasBegunEmptyAfter(c.createdIn)
+	isRefused := ReasonOf(err) == protocol.WrongCluster && h.world.Model.HasBegunEmptyAfter(c.createdIn)
 	if isRefused && c == h.client {
 		fresh := h.newLastingClient() // Another caller may replace the client meanwhile.
 		h.replaced, h.client = append(h.replaced, h.client), fresh

@@ -110,7 +110,7 @@ func (h *host) expectService(d RoundLimit) {
 	isLate, supported := h.stopwatch(d.Within), h.isSupported(r)
 	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
 	w.Evaluate(result.Prompt)
-	switch reason := reasonOf(err); {
+	switch reason := ReasonOf(err); {
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
 	case err == nil:

@@ -196,7 +196,7 @@ func (wl *Workload) IsRefusedBy(m *world.Machine) bool {
 	deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	deletion.at = m
 	err := wl.perform(context.Background(), "a direct caller", wl.hosts[0].newRoute(plan.GRPC), deletion, 2*FailoverTime)
-	return slices.Contains([]string{protocol.NoLeader, protocol.LogFull, protocol.OutcomeUnknown}, reasonOf(err))
+	return slices.Contains([]string{protocol.NoLeader, protocol.LogFull, protocol.OutcomeUnknown}, ReasonOf(err))
 }
 
 // FillLog writes enough to fill a log that is not being compacted. It stops early if a write fails.

@@ -91,7 +91,7 @@ func (t *tenant) send(ctx context.Context, via route, r *request) {
 func (t *tenant) count(err error) {
 	if err == nil {
 		t.world.Result.Events["tenants allowed"]++
-	} else if reasonOf(err) == protocol.NotAllowed {
+	} else if ReasonOf(err) == protocol.NotAllowed {
 		t.world.Result.Events["tenants refused"]++
 	}
 }
@@ -116,7 +116,7 @@ func (t *tenant) begin(what string, needs ...model.Permission) (check func(revis
 		defer seeded.LeaveTemporarily()()
 		if t.count(err); err == nil {
 			t.world.Model.CheckAllowed(what, t.holder, began, revision, needs...)
-		} else if reasonOf(err) == protocol.NotAllowed && !t.world.Model.MayForbid(t.holder, began, needs...) {
+		} else if ReasonOf(err) == protocol.NotAllowed && !t.world.Model.MayForbid(t.holder, began, needs...) {
 			t.world.Fail(result.RefusalsTrue, "%s, from %v, is allowed: %v", what, began, err)
 		}
 		return err == nil
@@ -132,7 +132,7 @@ func (t *tenant) borrowSession(ctx context.Context) {
 		to.session = &api.Session{Id: id, Sequence: 1 + rand.Uint64N(2)}
 		sender.send(ctx, func(ctx context.Context, r *request) (model.Outcome, error) {
 			err := httpTransport{sender.host}.send(ctx, to, r)
-			if reasonOf(err) == protocol.SessionOvertaken {
+			if ReasonOf(err) == protocol.SessionOvertaken {
 				return model.Refused, errNumberReused
 			}
 			return outcomeOf(err), err
@@ -158,7 +158,7 @@ func (t *tenant) callOperatorMethod(ctx context.Context) {
 		if err != nil || own.GetCluster() != 0 || began > t.world.NoAccessRulesUntil {
 			check(0, err)
 		}
-	case err == nil || reasonOf(err) != "" && reasonOf(err) != protocol.NotOperator:
+	case err == nil || ReasonOf(err) != "" && ReasonOf(err) != protocol.NotOperator:
 		t.world.Fail(result.Access, "a tenant has reached %s: %v", method, err)
 	}
 }

@@ -86,7 +86,7 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 }
 
 func isForgotten(err error) bool {
-	return reasonOf(err) == protocol.Forgotten || reasonOf(err) == protocol.TooSlow
+	return ReasonOf(err) == protocol.Forgotten || ReasonOf(err) == protocol.TooSlow
 }
 
 // checkEnd checks that the error with which a server has ended a watch stream is plausible.
@@ -124,7 +124,7 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 		}
 		for e, err := range changes {
 			if err != nil {
-				if reasonOf(err) == protocol.Forgotten && h.world.Quiet && w.tracked.Latest == 0 {
+				if ReasonOf(err) == protocol.Forgotten && h.world.Quiet && w.tracked.Latest == 0 {
 					h.checkNoneRemembers(w.tracked, cluster)
 				}
 				return err

@@ -239,7 +239,7 @@ func (wl *Workload) Fill(total int, limit time.Duration) {
 // full quota counts as success.
 func (wl *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
 	err := wl.perform(ctx, "steady", wl.hosts[0].newRoute(via), wl.newPut(prefixes[1]+"steady", valueBytes), timeout)
-	if reasonOf(err) == protocol.QuotaExceeded {
+	if ReasonOf(err) == protocol.QuotaExceeded {
 		return nil
 	}
 	return err
@@ -267,7 +267,7 @@ func (wl *Workload) AwaitService() {
 	for _, h := range wl.hosts {
 		wl.world.Await(result.Recovers, "a write of the client at "+h.address, func() error {
 			err := wl.perform(context.Background(), "probe", h.viaClient, wl.newPut(prefixes[0]+"probe", 0), probeTimeout)
-			if reasonOf(err) == protocol.QuotaExceeded {
+			if ReasonOf(err) == protocol.QuotaExceeded {
 				deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0)
 				return wl.perform(context.Background(), "probe", h.viaClient, deletion, probeTimeout)
 			}
