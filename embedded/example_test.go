@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/internal/sim/register"
+	"github.com/driftless-raft/driftless/embedded/bank"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// A board that is a cluster by itself adds to a register.
+// A board that is a cluster by itself stores a named value.
 func Example() {
 	var node embedded.Node
 	var here fakeBoard
@@ -19,15 +19,16 @@ func Example() {
 	// What is made here, a program without a heap declares.
 	store.Format(&memory.Memory{
 		Blocks: 4, Entries: make([]memory.EntrySlot, 128), Bytes: make([]byte, 2048),
-		Configurations: make([]memory.ConfigurationSlot, 4), Snapshots: [2][]byte{make([]byte, 256), make([]byte, 256)},
+		Configurations: make([]memory.ConfigurationSlot, 4),
+		Snapshots:      [2][]byte{make([]byte, bank.SnapshotBytesMax), make([]byte, bank.SnapshotBytesMax)},
 	})
 	node.Init(&embedded.Settings{Keep: 16, Settings: raft.Settings{
 		ElectionTimeout: 500_000_000, Heartbeat: 100_000_000, Reserve: 32, // nanoseconds, and entries
 		MaxMessageBytes: 128, MaxInflightBytes: 512, MaxUncommittedBytes: 1024, ChunkBytes: 64,
 	}}, &embedded.Dependencies{
-		Clock: &here, Store: &store, Link: &here, Transport: &node, Machine: new(register.Machine), Client: &here,
+		Clock: &here, Store: &store, Link: &here, Transport: &node, Machine: new(bank.Machine), Client: &here,
 	}, &embedded.Memory{
-		Frame: make([]byte, 1024), State: make([]byte, 256), Requests: make([]embedded.RequestSlot, 4),
+		Frame: make([]byte, 1024), State: make([]byte, bank.SnapshotBytesMax), Requests: make([]embedded.RequestSlot, 4),
 		Applied: make([]embedded.AppliedSlot, 8), Bytes: make([]byte, 8*32),
 	})
 
@@ -42,12 +43,12 @@ func Example() {
 		here.now = node.Poll(here.now) // an Executor sleeps until then
 	}
 
-	var command [register.CommandBytes]byte
-	node.Propose(1, command[:register.PutAdd(command[:], 3, 5)])
+	var command [32]byte
+	node.Propose(1, command[:bank.PutSet(command[:], []byte("mode"), []byte("eco"))])
 	node.Poll(here.now)
 	// Output:
 	// bootstrap: ok
-	// request 1: done 5
+	// request 1: stored: true
 }
 
 // A fakeBoard has a manual clock and no peers, and prints all answers.
@@ -63,6 +64,6 @@ func (*fakeBoard) Answered(a *embedded.Answer) {
 		fmt.Printf("request %d: not confirmed\n", a.Tag)
 		return
 	}
-	outcome, value := register.ParseResponse(a.Body)
-	fmt.Printf("request %d: %v %d\n", a.Tag, outcome, value)
+	outcome, _ := bank.ParseResponse(a.Body)
+	fmt.Printf("request %d: stored: %v\n", a.Tag, outcome == bank.Done)
 }

@@ -1,9 +1,10 @@
 package nor_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 
-	"github.com/driftless-raft/driftless/internal/sim/flash"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
@@ -11,15 +12,15 @@ import (
 // An entry is still there after the power has failed while the next one was written.
 func Example() {
 	// On a board it is machine.Flash.
-	device := flash.New(flash.Options{Sectors: 8, SectorBytes: 4096, BlockBytes: 4}, quiet{})
+	device := &exampleChip{cells: bytes.Repeat([]byte{0xff}, 8*4096)}
 	log := openOn(device)
 	log.Write(entry(1, "hello"))
 	fmt.Println(log.Durable())
-	device.CutAfter(20) // bytes
+	device.isFailing = true
 	log.Write(entry(2, "good-bye"))
 	fmt.Println(log.Durable())
 
-	device.PowerOn()
+	device.isFailing = false
 	log = openOn(device)
 	var entries [8]raft.Entry
 	for _, e := range entries[:log.Entries(1, 2, 1<<20, entries[:])] {
@@ -52,7 +53,25 @@ func entry(index raft.Index, text string) *raft.Write {
 	}
 }
 
-// quiet has the flash leave what a power failure spoils as it is.
-type quiet struct{}
+// An exampleChip is a flash chip in memory. While it is failing, it programs only half of each write.
+type exampleChip struct {
+	cells     []byte
+	isFailing bool
+}
 
-func (quiet) Draw(uint64) uint64 { return 0 }
+func (c *exampleChip) Size() int64                             { return int64(len(c.cells)) }
+func (*exampleChip) WriteBlockSize() int64                     { return 4 }
+func (*exampleChip) EraseBlockSize() int64                     { return 4096 }
+func (c *exampleChip) ReadAt(p []byte, off int64) (int, error) { return copy(p, c.cells[off:]), nil }
+
+func (c *exampleChip) WriteAt(p []byte, off int64) (int, error) {
+	if c.isFailing {
+		return copy(c.cells[off:], p[:len(p)/2]), errors.New("the power has failed")
+	}
+	return copy(c.cells[off:], p), nil
+}
+
+func (c *exampleChip) EraseBlocks(start, count int64) error {
+	copy(c.cells[start*4096:], bytes.Repeat([]byte{0xff}, int(count)*4096))
+	return nil
+}
