@@ -50,6 +50,20 @@ func TestASilenceIsAPartitionOnlyIfBothEndsAreKnownToHaveRun(t *testing.T) {
 			s.saw(3, 1, 0, 30)
 		}
 	}
+	cutBesideCrash := func(until int64) func(*scene) {
+		return func(s *scene) {
+			s.saw(1, 1, 0, 11, sign(recording.Silent, 3, 7, 10), exactly(recording.Silent, 2, 10_000, 10_500),
+				exactly(recording.NoMajority, 0, 10_000, 10_500)).To -= 500
+			s.saw(2, 1, 0, 11, exactly(recording.Silent, 1, 10_000, 10_500)).To -= 500
+			s.saw(1, 0, 11, until).From -= 500
+			s.saw(2, 0, 11, until).From -= 500
+			s.saw(1, 1, until, 30, sign(recording.Silent, 3, until, 17))
+			s.saw(2, 1, until, 30)
+			s.saw(3, 1, 0, 7)
+			s.starts(3)
+			s.saw(3, 1, 17, 30)
+		}
+	}
 	checkScenes(t, map[string]sceneCase{
 		"frozen followers": {
 			func(s *scene) { s.followersVanish(); s.freezes(2); s.freezes(3) },
@@ -58,6 +72,13 @@ func TestASilenceIsAPartitionOnlyIfBothEndsAreKnownToHaveRun(t *testing.T) {
 		"followers that run": {
 			func(s *scene) { s.followersVanish(); s.givesUp(2); s.givesUp(3) },
 			"10: no writes for 5.0 s. Server 1 was cut off from servers 2 and 3.",
+		},
+		"a cut while the third server is down": {
+			cutBesideCrash(14), "10: no writes for 4.0 s. Server 3 had crashed, and messages were lost between servers 1 and 2.",
+		},
+		"the same signs with an outage that a brief pause can explain": {
+			cutBesideCrash(12),
+			"7: a fault for 10 s that coincided with an outage. Server 3 had crashed.10: no writes for 2.0 s. The cause is unknown.",
 		},
 		"a cut long before a pause": {
 			func(s *scene) {
@@ -228,7 +249,7 @@ func TestOneSlowWriteDoesNotHideTheEarlierDelaysOfASlowLeader(t *testing.T) {
 func TestAFaultIsNotSaidToHaveSparedWritesDuringAnOutage(t *testing.T) {
 	checkScenes(t, map[string]sceneCase{"one of two silent followers is recorded": {
 		func(s *scene) { s.followersVanish(); s.freezes(2) },
-		"10: no writes for 5.0 s. The cause is unknown.10: a fault for 4.1 s during an outage. Server 2 was paused.",
+		"10: no writes for 5.0 s. The cause is unknown.10: a fault for 4.1 s that coincided with an outage. Server 2 was paused.",
 	}})
 }
 

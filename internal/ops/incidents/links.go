@@ -23,7 +23,7 @@ type link struct {
 // redialMax is for how long dials may still fail after a network has healed.
 const redialMax = 10 * second
 
-func linkOf(observer, peer *server) *link {
+func (h *History) linkOf(observer, peer *server) *link {
 	absent := join(0, observer.absent, peer.absent)
 	slowDisks := join(0, observer.own(recording.SlowDisk), peer.own(recording.SlowDisk)).atLeast(blur)
 	joining := spans{{0, peer.recorded.hull().from}}
@@ -49,7 +49,7 @@ func linkOf(observer, peer *server) *link {
 	// A leader fills the link with the entries that a full disk refuses again and again.
 	narrow := unexcused(recording.NarrowLink).minus(peer.own(recording.FullDisk).extended(lull, 2*lull))
 	silent := slices.DeleteFunc(join(blur, unexcused(recording.Silent)).within(peer.recorded...), func(silence span) bool {
-		return !observer.ranDuring(silence) || !peer.ranDuring(silence)
+		return !h.ranDuring(observer, silence) || !h.ranDuring(peer, silence)
 	})
 	return &link{
 		observer: observer, peer: peer, slow: join(0, narrow, unexcused(recording.SlowLink, longLink)).within(peer.recorded...),
@@ -88,9 +88,14 @@ func (s *server) mayHavePaused() (times spans) {
 
 // ranDuring reports whether a server without a recorded pause must have run during a silence. A pause that fits into one sleep
 // leaves no sign, and neither does a suspension that the clocks' alignment has not revealed.
-func (s *server) ranDuring(silence span) bool {
+func (h *History) ranDuring(s *server, silence span) bool {
 	if len(s.jumps.touching(silence.grown(blur))) > 0 && len(s.paused.touching(silence.grown(lull))) == 0 {
 		return false
+	}
+	// Without a leader, no silence is recorded. But a pause that leaves no sign is too brief to outlast three elections.
+	outage := h.outages.touching(silence.grown(blur)).hull()
+	if outage.length() > electionTimeouts*h.electionTimeoutAt(silence) && len(s.absent.touching(outage.grown(blur))) == 0 {
+		return true
 	}
 	// It takes a running server to end a period, as when it gives up on its leader.
 	return silence.length() > s.sleepMaxAt(silence.from)+blur || len(s.during(span{silence.from + blur, silence.to - blur})) > 1
@@ -104,7 +109,7 @@ func (h *History) findLinkFaults() {
 	var slow, silent spans
 	for _, observer := range h.servers {
 		for _, peer := range h.servers {
-			links = append(links, linkOf(observer, peer))
+			links = append(links, h.linkOf(observer, peer))
 		}
 	}
 	for _, l := range links {

@@ -201,8 +201,8 @@ func (h *History) effectOf(i *Incident) string {
 		return "writes were refused for " + lasted
 	case i.Effect == SlowWrites:
 		return fmt.Sprintf("writes took up to %s for %s", lengthOf(slowest), lasted)
-	case h.outages.fill(i.window):
-		return "a fault for " + lasted + " during an outage"
+	case h.outages.fill(i.window), h.outages.within(i.window).length() >= lull:
+		return "a fault for " + lasted + " that coincided with an outage"
 	}
 	return "a fault for " + lasted + " that did not stop writes"
 }
