@@ -25,8 +25,12 @@ func TestEveryCommandThatStoresAValueTakesATTLAndReportsOneThatItKeeps(t *testin
 		line    string
 		expires bool
 	}{
-		{"kv put a y", true}, {"kv cas b 2 y", true}, {"kv put lo y", false}, {"kv put a y --ttl 5m", false},
-		{"kv put a y --ttl forever", false}, {"kv put a y", false},
+		{"kv put a y", true},
+		{"kv cas b 2 y", true},
+		{"kv put lo y", false},
+		{"kv put a y --ttl 5m", false},
+		{"kv put a y --ttl forever", false},
+		{"kv put a y", false},
 	} {
 		code, out, said := u.run(step.line)
 		if code != cli.ExitOK || strings.Count(out, " ") != 3 || strings.Contains(said, "expires in about") != step.expires {
@@ -68,6 +72,8 @@ func TestTheContextMayPrecedeTheCommand(t *testing.T) {
 	u.expect("--context one status", cli.ExitOK, "server 1 leads")
 	u.expect("--context= get a", cli.ExitUsage, "--context is empty")
 	u.expect("--context one version", cli.ExitUsage, "unknown flag --context")
+	u.expect("--context one --help", cli.ExitOK, "Usage")
+	u.expect("--context one help kv", cli.ExitOK, "Usage")
 	u.expect("--context", cli.ExitUsage, "unknown flag --context")
 }
 

@@ -107,6 +107,8 @@ func (p *putCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		remaining := p.lookUpExpiry(ctx, c, p.Key)
+		defer remaining()
 		var revision uint64
 		if p.TTL != 0 {
 			revision, err = c.PutWithTTL(ctx, p.Key, value, time.Duration(p.TTL))
@@ -116,7 +118,7 @@ func (p *putCommand) Run(s cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		return p.printStored(ctx, s, c, p.JSON, &writeResult{Key: p.Key, Revision: revision})
+		return printStored(s, p.JSON, p.Key, revision, remaining())
 	})
 }
 
@@ -223,20 +225,22 @@ func (p *casCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		remaining := p.lookUpExpiry(ctx, c, p.Key)
+		defer remaining()
 		swapped, revision, err := p.swap(ctx, c, value)
 		if err != nil {
 			return err
 		}
-		result := &writeResult{Key: p.Key, Revision: revision, message: fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)}
 		if swapped {
-			return p.printStored(ctx, s, c, p.JSON, result)
+			return printStored(s, p.JSON, p.Key, revision, remaining())
 		}
 		// Pin the context although the command fails, because its output names a revision of this cluster.
 		known.PinCluster(ctx, c)
+		message := fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)
 		if revision == 0 {
-			result.message = fmt.Sprintf("not stored: there is no key %q", p.Key)
+			message = fmt.Sprintf("not stored: there is no key %q", p.Key)
 		}
-		return printWrite(s, p.JSON, result)
+		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Revision: revision, message: message})
 	})
 }
 

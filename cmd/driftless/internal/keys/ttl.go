@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -26,32 +27,44 @@ type ttlFlag struct {
 	TTL timeToLive `placeholder:"TIME" help:"Time to live (TTL), such as 10s, or 'forever' to remove the TTL. Without this flag, a key keeps its current expiry."`
 }
 
-// printStored prints that a value was stored. If the key has kept a TTL, the user learns that the new value will expire.
-func (f ttlFlag) printStored(ctx context.Context, s cli.Streams, c *client.Client, asJSON bool, result *writeResult) error {
-	result.Done, result.message = true, fmt.Sprintf("stored at revision %d", result.Revision)
-	var left time.Duration
-	if f.TTL == 0 && hasTTL(ctx, c, result.Key) {
-		left = timeLeft(ctx, c, result.Key, client.Linearizable)
+// lookUpExpiry finds out whether a write is about to keep a key's TTL. It does so beside the write, which takes longer, so
+// that the command is not delayed. The caller must call remaining, which ends the lookup, and returns 0 if the key will
+// not expire or if that is not known.
+func (f ttlFlag) lookUpExpiry(ctx context.Context, c *client.Client, key string) (remaining func() time.Duration) {
+	if f.TTL != 0 {
+		return func() time.Duration { return 0 }
 	}
-	result.Remaining = kvjson.FormatTTL(uint64(left.Milliseconds()))
-	err := printWrite(s, asJSON, result)
+	ctx, cancel := context.WithCancel(ctx)
+	expiry := make(chan time.Time, 1)
+	go func() {
+		var left time.Duration
+		if item, _ := withoutValue(ctx, c, key); item.TTL != 0 { // Most keys have no TTL, and their values need not be fetched.
+			left = timeLeft(ctx, c, key, client.Linearizable)
+		}
+		expiry <- time.Now().Add(left)
+	}()
+	return sync.OnceValue(func() time.Duration {
+		const grace = 500 * time.Millisecond
+		defer cancel()
+		defer time.AfterFunc(grace, cancel).Stop()
+		return max(0, time.Until(<-expiry))
+	})
+}
+
+// printStored prints that a value was stored. If the key has kept a TTL, the user learns that the new value will expire.
+func printStored(s cli.Streams, asJSON bool, key string, revision uint64, left time.Duration) error {
+	err := printWrite(s, asJSON, &writeResult{
+		Key: key, Done: true, Revision: revision, Remaining: kvjson.FormatTTL(uint64(left.Milliseconds())),
+		message: fmt.Sprintf("stored at revision %d", revision),
+	})
 	if err == nil && left > 0 && !asJSON {
 		fmt.Fprintf(s.Err, "driftless: the key keeps its TTL, and expires in about %v: --ttl forever removes the TTL\n", roughly(left))
 	}
 	return err
 }
 
-// timeLeftTimeout limits each request about a key's TTL. Such a request only adds to a command that has done its work, so
-// its failure is ignored.
+// timeLeftTimeout limits the request for a key's remaining TTL. It only adds to a command's result, so its failure is ignored.
 const timeLeftTimeout = 2 * time.Second
-
-// hasTTL reports whether a key is known to expire. Unlike [timeLeft], it does not fetch the key's value.
-func hasTTL(ctx context.Context, c *client.Client, key string) bool {
-	ctx, cancel := context.WithTimeout(ctx, timeLeftTimeout)
-	defer cancel()
-	item, _ := withoutValue(ctx, c, key)
-	return item.TTL != 0
-}
 
 // timeLeft returns a key's remaining TTL, or 0 if it is not known.
 func timeLeft(ctx context.Context, c *client.Client, key string, freshness client.Freshness) time.Duration {
