@@ -114,6 +114,7 @@ class Client:
         """Wait for a lock, renew it in a thread, and release it at the end of the block. The TTL is in seconds."""
         renewer = copy.copy(self)
         renewer.attempt_timeout = ttl / 5  # A frozen server must leave time to renew the lock at another.
+        renewer.session = 0
         renewer.connection = renewer._connect()
         done = threading.Event()
         with contextlib.closing(renewer):
@@ -126,8 +127,9 @@ class Client:
                 done.set()
                 thread.join()
                 lock.deadline = 0
-                with contextlib.suppress(Refused):  # The lock has expired, and may have a new holder.
-                    self.transact({key: lock.token}, delete=[key])
+                renewer.timeout = ttl
+                with contextlib.suppress(Refused, TimeoutError):  # The lock has expired, or will do so.
+                    renewer.transact({key: lock.token}, delete=[key])
 
     def close(self) -> None:
         self.connection.close()
