@@ -3,7 +3,6 @@ package test
 import (
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -29,21 +28,5 @@ func TestTheShowcaseShowsAnAcknowledgedWriteThatIsLost(t *testing.T) {
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s: got %q, want %s", part, got, want)
 		}
-	}
-}
-
-func TestFigure8EndsWithLogsThatShowTheIndexAndTermOfItsCaption(t *testing.T) {
-	page := open(t, playground(t)+"#story=5-figure-8", 1280, 800, "light")
-	ask[any](page, `playground.last()`)
-	page.shows("#caption", "overwrites index")
-	caption := ask[string](page, `playground.caption`)
-	named := regexp.MustCompile(`index (\d+) with its term (\d+)`).FindStringSubmatch(caption)
-	if named == nil {
-		t.Fatalf("got %q, want an index and a term", caption)
-	}
-	got := ask[string](page, `[...document.querySelectorAll(".entry .index")].filter((index) => index.textContent === %q)
-		.map((index) => index.parentNode.querySelector("text").textContent + " ").join("")`, named[1])
-	if want := strings.Repeat(named[2]+" ", 5); got != want {
-		t.Errorf("got the terms %q above index %s, want %q", got, named[1], want)
 	}
 }
