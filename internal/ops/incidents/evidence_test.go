@@ -112,6 +112,20 @@ func TestWhatWasUnderWayDuringASuspensionWasNotSlow(t *testing.T) {
 	})
 }
 
+func TestASyncThatBeganInTheSleepBeforeAPauseWasNotSlow(t *testing.T) {
+	syncsFrom := func(ms int64) func(*scene) {
+		return func(s *scene) {
+			s.steady(nil, exactly(recording.Paused, 0, 11_500, 15_000), exactly(recording.SlowDisk, 0, ms, 15_000))
+			s.summaries[1].ElectionTimeout = 1500
+		}
+	}
+	const paused = "11: a fault for 3.5 s that did not stop writes. Server 2 was paused."
+	checkScenes(t, map[string]sceneCase{
+		"within the sleep": {syncsFrom(10_000), paused},
+		"long before it":   {syncsFrom(5_000), "5: a fault for 3.4 s that did not stop writes. The disk of server 2 was slow." + paused},
+	})
+}
+
 func TestAMissingRecordingIsNoEvidence(t *testing.T) {
 	// witnessed adds the recordings of the servers up to last, which follow leader 1 and notice nothing.
 	witnessed := func(last uint32, ofLeader ...recording.Sign) func(*scene) {

@@ -152,7 +152,7 @@ func (h *History) findImpairments(s *server) {
 	add(FullDisk, s.own(recording.FullDisk), func(room int64, during span) string {
 		return fmt.Sprintf("Server %d could reserve no space for %s, and its log had at most %d bytes left", s.id, lengthOf(during.length()), room)
 	})
-	absent := s.absent.extended(second, blur)
+	absent := join(0, s.absent.extended(second, blur), s.mayHavePaused())
 	slowDisk := s.own(recording.SlowDisk).minus(absent).atLeast(blur / 2)
 	add(SlowDisk, slowDisk, func(worst int64, during span) string {
 		return fmt.Sprintf("For %s, operations on the disk of server %d took up to %s", lengthOf(during.length()), s.id, lengthOf(worst))
