@@ -24,7 +24,10 @@ func TestABadConfigurationIsRefusedWithItsRemedy(t *testing.T) {
 		want   string
 	}{
 		{Config{}, "driftless: Config.Servers is empty: name at least one server"},
-		{Config{Servers: []string{"a:1", "https://b:1/"}}, `driftless: Config.Servers has the URL "https://b:1/": give host:port, such as "b:1"`},
+		{
+			Config{Servers: []string{"a:1", "https://b:1/"}},
+			`driftless: Config.Servers has the URL "https://b:1/": give host:port, such as "b:1"`,
+		},
 		{Config{Servers: []string{"a", "%"}}, `driftless: "%" is not a server's address: `},
 		{Config{Servers: []string{"a"}, Proxy: "%"}, badProxy},
 		{Config{Servers: []string{"a"}, Proxy: "http://"}, badProxy},

@@ -34,7 +34,8 @@ func TestEveryCommandThatStoresAValueTakesATTLAndReportsOneThatItKeeps(t *testin
 	} {
 		code, out, said := u.run(step.line)
 		if code != cli.ExitOK || strings.Count(out, " ") != 3 || strings.Contains(said, "expires in about") != step.expires {
-			t.Errorf("%s: got exit code %d, %q and %q, want only the revision as output, and a notice: %v", step.line, code, out, said, step.expires)
+			t.Errorf("%s: got exit code %d, %q and %q, want only the revision as output, and a notice: %v",
+				step.line, code, out, said, step.expires)
 		}
 	}
 	u.expect("kv put b z --json", cli.ExitOK, `"remaining":"`)

@@ -71,7 +71,9 @@ func (s *scene) interrupted(times int64, how recording.Ending) {
 
 // deserted returns the signs of leader 1 when it hears neither follower.
 func deserted(from, to int64) []recording.Sign {
-	return []recording.Sign{sign(recording.Silent, 2, from, to), sign(recording.Silent, 3, from, to), sign(recording.NoMajority, 0, from, to)}
+	return []recording.Sign{
+		sign(recording.Silent, 2, from, to), sign(recording.Silent, 3, from, to), sign(recording.NoMajority, 0, from, to),
+	}
 }
 
 func refusals(kind recording.Kind, count uint32, from, to int64) recording.Sign {

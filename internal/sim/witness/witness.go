@@ -78,7 +78,9 @@ func (w *Witness) Told() uint64 { return w.observed }
 // Executed records that the command in the log entry at index was applied to a register, with the output out. Call it
 // only for the first server that applies the entry, in the order of the indexes, and not for a retry that the session
 // has deduplicated. It checks that the command has not taken effect before, and that its output is correct.
-func (w *Witness) Executed(index, session, sequence uint64, register int, in linearizability.RegisterInput, out linearizability.RegisterOutput) (Rule, string) {
+func (w *Witness) Executed(
+	index, session, sequence uint64, register int, in linearizability.RegisterInput, out linearizability.RegisterOutput,
+) (Rule, string) {
 	c := command{session, sequence}
 	if before, twice := w.executions[c]; twice {
 		return ExactlyOnce, fmt.Sprintf("command %d of session %d was carried out at %d and again at %d",

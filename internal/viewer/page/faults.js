@@ -24,11 +24,11 @@ function faultOf({ kind, server, text = "" }) {
  *
  * @param {import("./model.js").Model} model
  */
-export function faultsOf({ steps, events }) {
+export function faultsOf(model) {
 	/** @type {Map<string, {words: string, row: number, count: number}>} */
 	const kinds = new Map();
-	steps.forEach(({ first, end }, row) => {
-		for (const words of events.slice(first, end).map(faultOf).filter(Boolean)) {
+	model.steps.forEach((_, row) => {
+		for (const words of model.eventsOf(row).map(faultOf).filter(Boolean)) {
 			const kind = kinds.get(words) ?? { words, row, count: 0 };
 			kind.count++;
 			kinds.set(words, kind);

@@ -37,14 +37,14 @@ export function symptomOf(model) {
  * @param {number} row The request's row.
  * @returns {KeyStep[]}
  */
-function lossOf({ events, steps }, row) {
-	const { first, end } = steps[row];
-	const { server, write: entry } = events.slice(first, end).find(({ kind, write }) => kind === "write" && write?.entry_kind === "command") ?? {};
+function lossOf(model, row) {
+	const { events, steps } = model;
+	const { server, write: entry } = model.eventsOf(row).find(({ kind, write }) => kind === "write" && write?.entry_kind === "command") ?? {};
 	const index = entry?.first;
 	if (!index || index !== entry.last) { // A trace does not say which entry of a batch belongs to which client.
 		return [];
 	}
-	const loss = events.slice(end).find(({ kind, server: at, write }) =>
+	const loss = events.slice(steps[row].end).find(({ kind, server: at, write }) =>
 		kind === "write" && at === server && write?.kind === "truncate" && (write.first ?? 0) <= index);
 	const text = `server ${server} discards that write (index ${index}, term ${entry.term}), because a new leader overwrites its log`;
 	return loss ? [{ row: steps.findIndex(({ number }) => number === loss.step), text }] : [];

@@ -35,21 +35,16 @@ export function describeRow(model, row) {
 	if (step.number === 0) {
 		return "the recording begins";
 	}
-	if (timedOut(model, row)) {
-		return `server ${timedOut(model, row)} times out again, and repeats its pre-vote`;
+	const server = timedOut(model, row);
+	if (server) {
+		return `server ${server} times out again, and repeats its pre-vote`;
 	}
 	const events = model.eventsOf(row);
 	const sent = events[0].input === "Tick" && events.find(({ kind }) => kind === "send")?.message;
 	if (sent) {
 		return `server ${sent.from} sends ${sent.kind} when a timer expires`;
 	}
-	for (let i = step.first; i < step.end; i++) {
-		const account = describeEvent(model.events[i]);
-		if (account) {
-			return account;
-		}
-	}
-	return "nothing changes";
+	return events.map(describeEvent).find(Boolean) ?? "nothing changes";
 }
 
 /** @type {Record<string, string>} The start of a sentence for each kind of input. */

@@ -201,7 +201,8 @@ func TestTheLeaderShowsThatItHasTheFocus(t *testing.T) {
 	ask[any](page, `document.querySelector(".machine.leader").focus()`)
 	page.picture("focus")
 	const marked = `[...document.querySelectorAll(".machine")]
-		.filter((server) => getComputedStyle(server.querySelector(".body")).outlineStyle !== "none").map((server) => server.classList.value).join()`
+		.filter((server) => getComputedStyle(server.querySelector(".body")).outlineStyle !== "none")
+		.map((server) => server.classList.value).join()`
 	if got := ask[string](page, marked); !strings.Contains(got, "leader") || strings.Contains(got, ",") {
 		t.Errorf("got a mark on %q, want one on the leader alone", got)
 	}
