@@ -35,11 +35,13 @@ func (f ttlFlag) lookUpExpiry(ctx context.Context, c *client.Client, key string)
 		return func() time.Duration { return 0 }
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	// A linearizable read would look for the leader, and the write would wait for that read. Any server serves this one.
+	recent := client.Stale(time.Millisecond)
 	expiry := make(chan time.Time, 1)
 	go func() {
 		var left time.Duration
-		if item, _ := withoutValue(ctx, c, key); item.TTL != 0 { // Most keys have no TTL, and their values need not be fetched.
-			left = timeLeft(ctx, c, key, client.Linearizable)
+		if item, _ := withoutValue(ctx, c, key, recent); item.TTL != 0 { // Most keys have none, and their values need not be fetched.
+			left = timeLeft(ctx, c, key, recent)
 		}
 		expiry <- time.Now().Add(left)
 	}()
