@@ -27,14 +27,22 @@ func (h *Handler) read(ctx context.Context, r operations.Read) (*api.Answer, err
 	return h.answerRead(r, view, cluster), nil
 }
 
-// answerRead looks up the result of a read in a view. For a Get of a key with a TTL, it adds the remaining time, which
-// the view alone can't tell because it does not know how much time has passed since its last tick.
+// answerRead looks up the result of a read in a view. For a Get of a key with a TTL, it adds the remaining time.
 func (h *Handler) answerRead(r operations.Read, view kv.View, cluster uint64) *api.Answer {
 	answer := r.Answer(view, cluster)
 	if got := answer.GetGet(); got.GetItem().GetTtlMs() > 0 {
-		got.RemainingMs = uint64(h.keys.TimeLeft(view, got.GetItem().GetKey()).Milliseconds())
+		got.RemainingMs = h.remainingMs(view, got.GetItem().GetKey())
 	}
 	return answer
+}
+
+// remainingMs returns the time until a key expires, or 0 if it has no TTL. The view alone can't tell, because it does
+// not know how much time has passed since its last tick.
+func (h *Handler) remainingMs(view kv.View, key string) uint64 {
+	if view.TTL(key) == 0 {
+		return 0
+	}
+	return uint64(h.keys.TimeLeft(view, key).Milliseconds())
 }
 
 // ViewFor validates and admits a read, and then returns a view of the key-value store that has the read consistency

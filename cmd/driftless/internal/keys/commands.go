@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // Command is `driftless kv`.
@@ -107,8 +108,7 @@ func (p *putCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		remaining := p.lookUpExpiry(ctx, c, p.Key)
-		defer remaining()
+		ctx, kept := protocol.WithKeptTTL(ctx)
 		var revision uint64
 		if p.TTL != 0 {
 			revision, err = c.PutWithTTL(ctx, p.Key, value, time.Duration(p.TTL))
@@ -118,7 +118,7 @@ func (p *putCommand) Run(s cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		return printStored(s, p.JSON, p.Key, revision, remaining())
+		return printStored(s, p.JSON, p.Key, revision, kept.Remaining)
 	})
 }
 
@@ -225,14 +225,13 @@ func (p *casCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
-		remaining := p.lookUpExpiry(ctx, c, p.Key)
-		defer remaining()
+		ctx, kept := protocol.WithKeptTTL(ctx)
 		swapped, revision, err := p.swap(ctx, c, value)
 		if err != nil {
 			return err
 		}
 		if swapped {
-			return printStored(s, p.JSON, p.Key, revision, remaining())
+			return printStored(s, p.JSON, p.Key, revision, kept.Remaining)
 		}
 		// Pin the context although the command fails, because its output names a revision of this cluster.
 		known.PinCluster(ctx, c)

@@ -3,7 +3,6 @@ package keys
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -25,32 +24,6 @@ func (t *timeToLive) UnmarshalText(text []byte) error {
 // ttlFlag is the flag of the commands that store one value.
 type ttlFlag struct {
 	TTL timeToLive `placeholder:"TIME" help:"Time to live (TTL), such as 10s, or 'forever' to remove the TTL. Without this flag, a key keeps its current expiry."`
-}
-
-// lookUpExpiry finds out whether a write is about to keep a key's TTL. It does so beside the write, which takes longer, so
-// that the command is not delayed. The caller must call remaining, which ends the lookup, and returns 0 if the key will
-// not expire or if that is not known.
-func (f ttlFlag) lookUpExpiry(ctx context.Context, c *client.Client, key string) (remaining func() time.Duration) {
-	if f.TTL != 0 {
-		return func() time.Duration { return 0 }
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	// A linearizable read would look for the leader, and the write would wait for that read. Any server serves this one.
-	recent := client.Stale(time.Millisecond)
-	expiry := make(chan time.Time, 1)
-	go func() {
-		var left time.Duration
-		if item, _ := withoutValue(ctx, c, key, recent); item.TTL != 0 { // Most keys have none, and their values need not be fetched.
-			left = timeLeft(ctx, c, key, recent)
-		}
-		expiry <- time.Now().Add(left)
-	}()
-	return sync.OnceValue(func() time.Duration {
-		const grace = 500 * time.Millisecond
-		defer cancel()
-		defer time.AfterFunc(grace, cancel).Stop()
-		return max(0, time.Until(<-expiry))
-	})
 }
 
 // printStored prints that a value was stored. If the key has kept a TTL, the user learns that the new value will expire.
