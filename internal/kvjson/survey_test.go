@@ -11,9 +11,9 @@ func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"", "error: the input is empty"},
 		{" \n", "error: the input is empty"},
-		{"[]", none},
-		{`{"header":{}}`, none},
-		{`{"progress":true}`, none},
+		{"[]", "[the input has no keys"},
+		{`{"header":{}}`, "[the input has no keys"},
+		{`{"progress":true}`, "[the input has no keys"},
 		{`{"key":"a","value":""}{"incomplete":true}`, "has failed before its end"},
 		{`{"key":"b","value":""}{"key":"a","value":""}{"key":"b","value":""}`, none},
 		{`{"key":"a","value":"1"}{"key":"a","value":"2"}`, "only one of its values] <nil>"},

@@ -197,8 +197,11 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		return meter.Keys(all.done.Load(), total.Load(), "put back")
 	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
-		if !r.Yes && differs { // A script that lacks --yes must not take the preview for success.
+		switch {
+		case !r.Yes && differs: // A script that lacks --yes must not take the preview for success.
 			return s.Fail(cli.ExitFailed, errors.New("nothing was changed: add --yes to undo what is shown"))
+		case !r.Yes:
+			return nil
 		}
 		if at := slices.IndexFunc(chosen, (*difference).isTooLarge); at >= 0 {
 			return fmt.Errorf("nothing was changed, because %.40q is too large for a conditional write: stop its writers, "+
