@@ -37,6 +37,9 @@ func TestKeysMoveWithoutASilentLoss(t *testing.T) {
 				`wrote 3 keys` + "\n" + `new held new held new {"key":"c","value":"new","revision":6,"ttl":"2h0m0s"}`,
 		},
 
+		"a preview without differences": {
+			`driftless put a 1; driftless cluster backup saved; echo "<$(driftless revert saved --all)>"`, "<>",
+		},
 		"the longest conditional revert": {
 			"k=$(printf %0505d 0); printf %01048576d 0 | driftless put $k; driftless cluster backup saved; driftless put $k bad" + revert,
 			"wrote 1 key",
@@ -71,6 +74,18 @@ func TestTheNameOfAFileIsPrintedAsText(t *testing.T) {
 	got := u.shell("f='a\x1bc'; mv backup $f; driftless cluster inspect $f; driftless import $f 2>&1 || true")
 	if want := `a\x1bc`; strings.Count(got, want) != 2 {
 		t.Errorf("got %q, want %s in the result and in the error", got, want)
+	}
+}
+
+func TestInspectLooksForTheBackupsOfTheContextInTheVariable(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	got := u.shell(`mkdir saved; driftless put a 1; driftless cluster backup saved/0000000000000009-1.backup >&2
+		driftless context add unpinned 127.0.0.1:1; driftless context use one
+		driftless cluster inspect saved 2>&1 || DRIFTLESS_CONTEXT=unpinned driftless cluster inspect saved`)
+	if !strings.Contains(got, "not of the context's cluster") || !strings.Contains(got, "is intact") {
+		t.Errorf("got %q, want a refusal under the current context, and the backup under the other", got)
 	}
 }
 

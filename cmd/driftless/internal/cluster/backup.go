@@ -77,6 +77,6 @@ type inspectCommand struct {
 
 // Run checks a backup.
 func (i *inspectCommand) Run(s cli.Streams) error {
-	flags := connect.Flags{Timeout: i.Timeout}
+	flags := connect.Flags{Timeout: i.Timeout, Context: os.Getenv("DRIFTLESS_CONTEXT")}
 	return flags.WithBackup(s, i.File, func(b *operator.Backup) error { return s.Print(i.JSON, b.Describe()) })
 }
