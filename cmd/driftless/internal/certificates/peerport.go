@@ -65,7 +65,8 @@ func (p *Ports) checkClient(presented []*x509.Certificate, operators []string) e
 	if access.IsOperator(own, operators) && !access.IsOperator(presented[0], operators) &&
 		p.Peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil {
 		return fmt.Errorf("the certificate of %s is not accepted from an application, because it could pose as a server: "+
-			"set a peer-name that only the peer certificates contain", presented[0].Subject)
+			"give the application a certificate without the peer-name, or, if it is a server, add its name to operators",
+			presented[0].Subject)
 	}
 	return nil
 }
