@@ -38,7 +38,7 @@ func TestPlaintextOnAReachableAddressIsRefusedBeforeTheDirectoryExists(t *testin
 	} {
 		config.Directory = filepath.Join(t.TempDir(), "data")
 		_, err := server.New(config, kv.New(1))
-		want := "other machines can reach " + address + ": call LoadTLS, or set Plaintext"
+		want := "other machines can reach " + address + ": call LoadTLS, or set Plaintext, as a rolling upgrade without TLS must"
 		if refusal, is := errors.AsType[*server.ConfigError](err); !is || !strings.HasSuffix(refusal.Error(), want) {
 			t.Errorf("got %v, want a ConfigError that ends with %q", err, want)
 		}

@@ -200,7 +200,8 @@ func (c *Config) prepare() error {
 // checkPlaintext returns an error if other machines could reach a port without TLS. Package server checks the peer port
 // too, but only after the service has begun to use the data directory.
 func (c *Config) checkPlaintext() error {
-	const refusal = "service: Config.%s is nil, but other machines can reach %s: call LoadTLS, or set Server.Plaintext"
+	const refusal = "service: Config.%s is nil, but other machines can reach %s: call LoadTLS, or set Server.Plaintext, " +
+		"as a rolling upgrade without TLS must"
 	env, peers := environment.Of(&c.Server), &c.Server
 	if c.TLS != nil && peers.Listener == nil {
 		env.Listener = nil // A simulation that secures its clients means its network to be a real one.

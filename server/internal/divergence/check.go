@@ -46,7 +46,8 @@ const (
 	// maxConflicting is how many differing digests are kept: enough for all members at a few indexes.
 	maxConflicting = 4 * raft.MaxMembers
 
-	howToReplace = "To replace it, move its directory away, start it with an empty one, and run 'driftless cluster replace'"
+	howToReplace = "If a custom state machine depends on its host, such as on the time zone, fix that first. " +
+		"To replace the server, move its directory away, start it with an empty one, and run 'driftless cluster replace'"
 )
 
 // A Check compares one server's digests with those of its peers. The caller sets the exported fields before use. A
