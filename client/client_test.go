@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +38,24 @@ func TestABadConfigurationIsRefusedWithItsRemedy(t *testing.T) {
 			t.Errorf("%+v: got %v, want %q", c.config, err, c.want)
 		}
 	}
+}
+
+func TestAURLAmongTheServersIsPassedToAnApplicationsOwnDial(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		const want = "unix:///run/driftless.sock"
+		f.start("a")
+		c, err := New(&Config{Servers: []string{want}, Proxy: "none", Dial: func(ctx context.Context, got string) (net.Conn, error) {
+			if got != want {
+				t.Errorf("got the address %q, want %q", got, want)
+			}
+			return f.dial(ctx, "a")
+		}})
+		if err != nil {
+			t.Fatalf("got %v, want a client", err)
+		}
+		defer c.Close()
+		f.get(c)
+	})
 }
 
 func TestAClientWithTLSSendsNothingInPlaintext(t *testing.T) {

@@ -13,8 +13,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 var threeMembers = raft.Configuration{Members: [raft.MaxMembers]raft.Member{memberWith(1), memberWith(2), memberWith(3)}, Voters: 0b111}
@@ -93,6 +95,34 @@ func TestAStoredOriginIsReadWhole(t *testing.T) {
 		time.Sleep(time.Minute)
 		v.wantStop(member, "their last entries are 0 and 9")
 	})
+}
+
+// Once the cluster exists, the same handshake comes from a member that has been rolled back.
+func TestAnInitialMemberOfThePreviousReleaseStopsTheFounderOnlyBeforeTheClusterExists(t *testing.T) {
+	for _, exists := range []bool{false, true} {
+		withVirtualServers(t, func(v virtualServers) {
+			founder, _ := v.startInitial(1, "")
+			if exists {
+				v.startInitial(2, "")
+				v.succeed(v.proposeAnywhere([]*server.Server{founder}, []byte("row"), time.Minute, time.Second))
+			}
+			previous := peers.Handshake{
+				Oldest: 1, Newest: peers.FoundersProtocol - 1, Identity: raft.Identity{Cluster: 7, Self: memberWith(3)},
+				NewestClusterVersion: protocol.OldestFeatureLevel,
+			}
+			connection, err := v.Network.Dialer(memhosts.Host(3))(v.Context(), memhosts.PeerAddress(1))
+			v.succeed(err)
+			defer connection.Close()
+			_, err = connection.Write(append(previous.Encode(nil), (&peers.Info{MachineVersion: 1}).Encode()...))
+			v.succeed(err)
+			time.Sleep(slow.Pick(time.Minute, time.Hour))
+			if !exists {
+				v.wantStop(founder, "server 3 runs an earlier release")
+				return
+			}
+			v.succeed(v.proposeAnywhere([]*server.Server{founder}, []byte("row"), time.Minute, time.Second))
+		})
+	}
 }
 
 func TestAMemberThatHasNotLoadedTheStateShowsNoCopyOfItsOwn(t *testing.T) {

@@ -44,6 +44,15 @@ func TestKeysMoveWithoutASilentLoss(t *testing.T) {
 			"k=$(printf %0505d 0); printf %01048576d 0 | driftless put $k; driftless cluster backup saved; driftless put $k bad" + revert,
 			"wrote 1 key",
 		},
+		"the longest conditional import": {
+			`k=$(printf %0505d 0); printf %01048576d 0 | driftless put $k --ttl 1h; driftless export >f
+			driftless del $k; driftless import f`,
+			"wrote 1 key",
+		},
+		"only a pipe needs a temporary file": {
+			`driftless put a 1; driftless export >f; export TMPDIR=missing; cat f | driftless import || echo exit $? $(driftless import f)`,
+			"exit 2 wrote 1 key",
+		},
 		"the longest item": {
 			"driftless put 0 old; " + saved + `driftless txn --put 0=new --put $k=bad
 			driftless revert saved --all --yes || echo exit $? $(driftless get 0) $(driftless get $k)

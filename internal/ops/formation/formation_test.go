@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/firststate"
 )
 
 const cluster = 7
@@ -36,6 +37,11 @@ func statusOf(id uint32, words string) *api.StatusResponse {
 			s.Address = value
 		case "old":
 			s.Core = "core"
+		case "reports": // A server of 0.14.0 sends only the beginning of this report.
+			s.FirstState = new(firststate.Report).Encode()
+			if value == "0.14.0" {
+				s.FirstState = s.FirstState[:len(s.FirstState)-1]
+			}
 		case "rules":
 			s.Settings = map[string]string{"access": value}
 		case "custom":
@@ -151,6 +157,15 @@ func TestAClusterIsCreatedOnlyOnServersWithTheSameAccessRules(t *testing.T) {
 	expectSteps(t, FollowList{Plan: NamedPlan("name", []uint32{1}, cluster)}, []situation{
 		{name: "a list with the same", servers: "rules=a, rules=a", want: "1 founds 7"},
 		{name: "a list whose first has none", servers: "empty, rules=a", change: late, want: "wait: .*at c1 could.*"},
+	})
+}
+
+func TestReleasesMayDifferOnlyOnceTheClusterExists(t *testing.T) {
+	expectSteps(t, CreateOnce{Name: "name", Fresh: cluster}, []situation{
+		{name: "this release", servers: "reports, reports, reports", want: "1 founds 7, 2 founds 7, 3 founds 7"},
+		{name: "the previous one", servers: "reports=0.14.0, reports=0.14.0, reports=0.14.0", want: "1 founds 7, 2 founds 7, 3 founds 7"},
+		{name: "both", servers: "reports, reports=0.14.0, reports", want: "refuse: .*servers 1 and 2 run different releases.*"},
+		{name: "a rolling upgrade", servers: "member leads reports, member reports=0.14.0, member", want: "done with 7"},
 	})
 }
 
