@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -24,13 +25,15 @@ type allocator struct {
 	version uint32
 	// slipsOn is a command at which this server loses count, as a rare bug or a bad memory cell would make it do.
 	slipsOn string
+	// offset is added to each response, as something that depends on the host would be.
+	offset int
 }
 
 func (a *allocator) Apply(_ raft.Index, command []byte) []byte {
 	if a.last++; string(command) == a.slipsOn {
 		a.last--
 	}
-	return fmt.Appendf(nil, "version %d gives %d", a.version, a.last)
+	return fmt.Appendf(nil, "version %d gives %d", a.version, a.last+a.offset)
 }
 
 func (a *allocator) Version() uint32   { return a.version }
@@ -216,6 +219,26 @@ func TestAServerIsOutvotedOnceTheMajorityIsBackAfterAnHour(t *testing.T) {
 		c.expectStopped(0)
 		c.run(2, 1)
 		c.expectStopped(10*time.Second, 3)
+	})
+}
+
+// A response that depends on the host differs on every server, so no majority can tell which one is wrong.
+func TestNoServerStopsWhileAllGiveDifferentResponsesForAnHour(t *testing.T) {
+	withAllocators(t, plain, func(c *allocators) {
+		for id := raft.ID(1); id <= 3; id++ {
+			c.runWith(id, &allocator{version: 1, offset: int(id)})
+		}
+		for range slow.Pick(2, 60) {
+			c.propose("next")
+			c.expectStopped(time.Minute)
+		}
+		for id, s := range c.servers {
+			status, err := s.Status(c.Context())
+			c.succeed(err)
+			if got := status.Members[id-1].Differs; got == 0 {
+				c.Errorf("got the data of server %d confirmed, want it disputed", id)
+			}
+		}
 	})
 }
 

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // unsavedSample has three servers that began with the text "old", acknowledged the command " new", and have no snapshot.
@@ -72,6 +74,33 @@ func TestAReleasedClusterThatCannotSaveServesButRefusesANewMember(t *testing.T) 
 			d.Kill(id)
 			delete(d.Services, id)
 		}
+	})
+}
+
+func TestAReleasedClusterThatCannotSaveForAnHourKeepsItsLeaderAndThenTakesANewMember(t *testing.T) {
+	t.Parallel()
+	lasts := slow.Pick(time.Minute, time.Hour)
+	withUnsavedSample(t, func(d *diaries) {
+		repairedAt := time.Now().Add(lasts)
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Snapshot" && time.Now().Before(repairedAt) {
+				panic("not implemented")
+			}
+		}
+		d.Ctx = d.Context() // The cluster's own context would end too soon.
+		d.Start()
+		d.awaitReady(1, 2, 3)
+		expectSameTerm, writer := fixtures.ExpectSameTerm(d.Cluster), d.NewClient()
+		for range 6 {
+			expect.Success(d, expect.ErrOf(writer.Apply(fixtures.WithTimeout(d.Cluster, time.Second), []byte("."))))
+			time.Sleep(lasts / 6)
+		}
+		expectSameTerm()
+		if got := len(d.Logged(1).Lines("")); got > 100 {
+			d.Errorf("got %d lines in the log, want at most 100", got)
+		}
+		expect.Success(d, d.replaceThird())
+		d.expectText(3, "old new......")
 	})
 }
 

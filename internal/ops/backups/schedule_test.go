@@ -351,6 +351,25 @@ func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T)
 	})
 }
 
+func TestAMissingFolderIsNeverCreatedAndGetsABackupOnceItExists(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		path := t.TempDir() + "/share"
+		config, _ := leaderConfig(t, folderAt(path), storeOf())
+		s, _ := start(t, config)
+		pass(time.Hour)
+		if got := s.failures.Load(); got < 2 || got > 20 {
+			t.Errorf("got %d failures in an hour, want 2 to 20", got)
+		}
+		if err := os.Mkdir(path, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		pass(maxRetryDelay)
+		if got := namesAt(t, config.To); len(got) != 1 {
+			t.Errorf("got %q, want one backup", got)
+		}
+	})
+}
+
 func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		config, _ := leaderConfig(t, faulty{Destination: folderAt(t.TempDir()), removing: func() error { return os.ErrPermission }}, storeOf())

@@ -21,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
@@ -75,6 +76,60 @@ func TestApplicationsLeaveConnectionsForTheStatus(t *testing.T) {
 		if got := first(c.Ctx, nil); got != "OK" {
 			c.Errorf("an earlier client got %s, want OK", got)
 		}
+	})
+}
+
+// crowd opens connections with some watches each, and keeps them until the returned function is called.
+func crowd(c *fixtures.Cluster, id raft.ID, clients, watches int) (leave func()) {
+	var connections []*grpc.ClientConn
+	for range clients {
+		connection := c.Dial(id, grpc.WithIdleTimeout(0))
+		connections = append(connections, connection)
+		for range watches {
+			if stream, err := api.NewKeyValueClient(connection).Watch(c.Ctx, &api.WatchRequest{Prefix: "idle"}); err == nil {
+				_, _ = stream.Recv() // The last watches are refused.
+			}
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+	return func() {
+		for _, connection := range connections {
+			_ = connection.Close()
+		}
+	}
+}
+
+func TestServersThatAreAllCrowdedForAnHourServeEarlierClientsAndTheStatus(t *testing.T) {
+	t.Run("connections", func(t *testing.T) { expectWhileCrowded(t, 32, 3, "OK BUSY OK") })
+	t.Run("watches", func(t *testing.T) { expectWhileCrowded(t, 4, 25, "OK OK OK") })
+}
+
+// expectWhileCrowded checks the outcomes of the status, of a new client's put and of an earlier client's put.
+func expectWhileCrowded(t *testing.T, clients, watches int, want string) {
+	fixtures.WithCluster(t, 3, withMemory(tinyBytes), func(c *fixtures.Cluster) {
+		c.Ctx = c.Context() // The cluster's own context would end too soon.
+		defer fixtures.ExpectSameTerm(c)()
+		earlier := putOverGRPC(c.Dial(c.Follower()))
+		_ = earlier(c.Ctx, nil) // This only connects, so the follower has to reach the leader when that is crowded already.
+		var leaves []func()
+		for id := range c.Services {
+			leaves = append(leaves, crowd(c, id, clients, watches))
+		}
+		forwarded := metadata.AppendToOutgoingContext(c.Ctx, protocol.ForMetadata, protocol.ForLeader)
+		for minute := range slow.Pick(1, 65) {
+			for id := range c.Services {
+				late := c.Dial(id)
+				got := fmt.Sprint(outcomeOf(statusOver(c.Ctx, late)), " ", putOverGRPC(late)(forwarded, nil), " ", earlier(forwarded, nil))
+				if _ = late.Close(); got != want {
+					c.Fatalf("minute %d, server %d: got %s, want %s", minute, id, got, want)
+				}
+			}
+			time.Sleep(time.Minute)
+		}
+		for _, leave := range leaves {
+			leave()
+		}
+		expect.Success(c, expect.ErrOf(c.NewClient().Put(fixtures.WithTimeout(c, 5*time.Second), "k", nil)))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/certificate"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -66,7 +67,7 @@ func TestListedServersFormAClusterOnlyIfAllHaveTheRules(t *testing.T) {
 			g.Cluster, g.authority = c, authority
 			g.saveRules(twoApplications)
 			c.Start()
-			ctx, cancel := context.WithTimeout(c.Ctx, 20*time.Second)
+			ctx, cancel := context.WithTimeout(c.Ctx, slow.Pick(20*time.Second, 3*time.Minute))
 			defer cancel()
 			if got := fmt.Sprint(c.Services[1].Ready(ctx)); !strings.Contains(got, want) {
 				c.Errorf("got %s, want %s", got, want)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/service/internal/samples"
@@ -63,6 +64,21 @@ func TestAListMayStallOnceTheListsBeforeItHaveEnded(t *testing.T) {
 		late := startLists(c, 1, time.Minute)
 		time.Sleep(2 * time.Minute)
 		expectLists(c, late, "OK")
+	})
+}
+
+func TestListsThatStallForAnHourEndAfterTenMinutesAndKeepNoListOut(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		c.Ctx = c.Context() // The cluster's own context would end too soon.
+		fixtures.PutKeys(c.T, c.Services[1], "a", "b")
+		for range slow.Pick(1, 6) {
+			stalled := startLists(c, 80, time.Hour)
+			time.Sleep(5 * time.Second)
+			read := startLists(c, 1, time.Second)
+			time.Sleep(10 * time.Minute)
+			expectLists(c, read, "OK")
+			expectLists(c, stalled, "TOO_SLOW")
+		}
 	})
 }
 
