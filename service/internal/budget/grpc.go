@@ -59,7 +59,9 @@ func callsAllowed(method string, callsMax int64) int64 {
 
 // begin counts a call, which the caller must subtract again even after an error.
 func (g *GRPC) begin(ctx context.Context, method string) error {
-	if g.calls.Add(1) <= callsAllowed(method, g.CallsMax) && (!guard.IsForData(method) || !port.DismissIfCrowded(ctx)) {
+	fits := g.calls.Add(1) <= callsAllowed(method, g.CallsMax)
+	// A connection is dismissed even if its call does not fit, or it would keep its place from the status.
+	if isDismissed := guard.IsForData(method) && port.DismissIfCrowded(ctx); fits && !isDismissed {
 		return nil
 	}
 	g.Causes.Note(recording.TooManyClients)

@@ -101,6 +101,7 @@ func crowd(c *fixtures.Cluster, id raft.ID, clients, watches int) (leave func())
 
 func TestServersThatAreAllCrowdedForAnHourServeEarlierClientsAndTheStatus(t *testing.T) {
 	t.Run("connections", func(t *testing.T) { expectWhileCrowded(t, 32, 3, "OK BUSY OK") })
+	t.Run("both", func(t *testing.T) { expectWhileCrowded(t, 32, 4, "OK BUSY OK") })
 	t.Run("watches", func(t *testing.T) { expectWhileCrowded(t, 4, 25, "OK OK OK") })
 }
 
