@@ -35,7 +35,7 @@ func TestJournalsOfEarlierReleasesAreReplayed(t *testing.T) {
 	cores := map[string]string{
 		"0.6.0": "4fea409e36fa47b4", "0.7.0": "e4ef5496f6ad3c9e", "0.8.0": "88c34c9801544434", "0.9.0": "65bb14f593fa5952",
 		"0.10.0": "65bb14f593fa5952", "0.11.0": "19cf77aecf94bec0", "0.12.0": "19cf77aecf94bec0", "0.13.0": "19cf77aecf94bec0",
-		"0.14.0": "19cf77aecf94bec0",
+		"0.14.0": "19cf77aecf94bec0", "0.15.0": "19cf77aecf94bec0",
 	}
 	released.ForEach(t, func(t *testing.T, release string) {
 		inputs := uint64(0)
