@@ -51,6 +51,27 @@ func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 	}
 }
 
+func TestOnlyAnUpgradeThatRepairsTheServersSkipsTheHookForScalingDown(t *testing.T) {
+	startAPIServer(t)
+	for _, helm := range []string{"helm3", "helm"} {
+		r := newRelease(t, helm, helm+"-repair", inNamespace)
+		r.runHelm("install", "driftless", today, withoutHookJobs)
+		r.kubectl("", "delete", "job/driftless-bootstrap") // An unfinished bootstrap disables all hooks.
+		for _, c := range []struct{ ready, replicas, want string }{
+			{"0", "3", "pre-rollback"}, {"0", "2", "pre-upgrade,pre-rollback"}, {"2", "3", "pre-upgrade,pre-rollback"},
+		} {
+			r.kubectl("", "patch", "statefulset/driftless", "--subresource=status",
+				`--patch={"status":{"replicas":3,"readyReplicas":`+c.ready+`}}`)
+			hooks := r.runHelm("upgrade", "driftless", today, "--dry-run=server", "--set=replicas="+c.replicas)
+			_, job, _ := strings.Cut(hooks, "name: driftless-scale-down\n")
+			_, got, _ := strings.Cut(job, "helm.sh/hook: ")
+			if got, _, _ = strings.Cut(got, "\n"); got != c.want {
+				t.Errorf("%s: got the hook %q, want %+v", helm, got, c)
+			}
+		}
+	}
+}
+
 func (r *release) runHelm(arguments ...string) string {
 	r.t.Helper()
 	return run(r.t, "", r.helm, append(arguments, "--namespace="+r.namespace)...)

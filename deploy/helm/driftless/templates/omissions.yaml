@@ -41,5 +41,5 @@ Helm has changed nothing at that point. None of these values has a default, so t
 
 {{- end }}
 {{- with $omitted }}
-{{- fail (printf "nothing was changed, because values are missing. This upgrade would\n- %s\nPass --reset-then-reuse-values to keep all values that you have set earlier." (join "\n- " .)) }}
+{{- fail (printf "nothing was changed, because values are missing. This upgrade would\n- %s\nIf you have set such a value earlier, --reset-then-reuse-values keeps it." (join "\n- " .)) }}
 {{- end }}

@@ -6,7 +6,11 @@
 {{- fail "settings.backup-to is not set, so the servers would take no backups: set it, or remove backup.claim, backup.credentialsSecret and the other settings.backup-*" }}
 {{- end }}
 {{- if and (hasKey .Values "access") (not (.Values.access | default "" | trim)) }}
-{{- fail "access is empty: give it the text of the rules, or set access=none to let every client use all keys" }}
+{{- fail "access is empty: give it the text of the rules, or '# nobody' to admit only operators, or set access=none to let every client use all keys" }}
+{{- end }}
+{{- $needsThisRelease := or (eq (include "driftless.tlsSource" .) "chart") (and .Values.access (not (include "driftless.hasRules" .))) }}
+{{- if and $needsThisRelease (regexMatch `^v0\.14\.` (include "driftless.tag" .)) }}
+{{- fail "image.tag: 0.14.0 supports neither the chart's own certificates nor access=none: use 'helm rollback', or set tls.source and remove access=none" }}
 {{- end }}
 {{- if and (hasKey .Values.settings "operators") (not (regexMatch `[^,\s]` (.Values.settings.operators | default ""))) }}
 {{- fail "settings.operators is empty: list the names of the operators' certificates, or remove the value" }}
