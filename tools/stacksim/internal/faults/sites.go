@@ -84,7 +84,7 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 		duration := rand.N(min(20*time.Millisecond, 4*(in.Plan.Timing.Network+in.Plan.Timing.Sync)))
 		in.Result.Events["short stalls at sites"]++
 		in.Stalled += duration
-		time.Sleep(duration)
+		in.hold(duration)
 	}
 }
 
@@ -121,11 +121,16 @@ func (in *injector) failCaller(site *probe.Site) {
 func (in *injector) stall(duration time.Duration) {
 	in.Result.Events["long stalls and faults at sites"]++
 	in.AllowFailures(duration)
+	in.sites.running.Add(1)
+	defer in.sites.running.Done()
+	in.hold(duration)
+}
+
+// hold makes the goroutine at a site sleep, and notes until when, because a busy loop of gRPC may be waiting for it.
+func (in *injector) hold(duration time.Duration) {
 	if end := time.Now().Add(duration); end.After(in.StallEnd) {
 		in.StallEnd = end
 	}
-	in.sites.running.Add(1)
-	defer in.sites.running.Done()
 	time.Sleep(duration)
 }
 

@@ -41,7 +41,7 @@ type Options struct {
 	DelayMax   time.Duration
 	// Quiet reports whether the random delays at checkpoints are currently suspended.
 	Quiet func() bool
-	// StallEnd returns the time at which the last of the long stalls ends that the simulator has injected at sites.
+	// StallEnd returns the time at which the last of the stalls ends that the simulator has injected at sites.
 	StallEnd func() time.Time
 	// Spinning is called on a goroutine that keeps running while virtual time stands still. It must not return.
 	Spinning func()

@@ -52,7 +52,7 @@ type World struct {
 	// AtSite is called at injection points in the product's code, and may stall the calling goroutine or start a fault. The machine
 	// is nil in a client's or an operator's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
-	// StallEnd is the time at which the last long stall of a goroutine at an injection point ends.
+	// StallEnd is the time at which the last stall of a goroutine at an injection point ends.
 	StallEnd time.Time
 	// ActiveFaults counts the faults in progress. It is reset to 0 for the duration of a test of a fault-free cluster.
 	ActiveFaults int
