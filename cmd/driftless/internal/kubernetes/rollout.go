@@ -267,8 +267,8 @@ func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*server
 	}
 	status, err := ask()
 	if err != nil {
-		err = fmt.Errorf("no server answers (to keep plaintext, set tls.source=none; to complete a deliberate change of "+
-			"tls.source, delete the servers' pods together): %w", err)
+		err = fmt.Errorf("no server answers (to keep plaintext, set tls.source=none; otherwise, "+
+			"after a change of tls.source, delete the servers' pods together): %w", err)
 		return nil, stuckError{err}
 	}
 	if status.Leader == 0 || !status.Settled {
