@@ -156,7 +156,7 @@ func (m *Mux) dispatch(ctx context.Context, connection net.Conn) {
 	expiring := &expiringConnection{Conn: connection}
 	detected, to, err := m.detectProtocol(ctx, expiring)
 	if !stop() || err != nil {
-		_ = connection.Close()
+		_ = expiring.Close()
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) {
 			host, _, _ := net.SplitHostPort(connection.RemoteAddr().String())
 			m.warnings.Warn(m.problems.Logger(), "a client was refused", host, err)
@@ -164,7 +164,6 @@ func (m *Mux) dispatch(ctx context.Context, connection net.Conn) {
 		}
 		return
 	}
-	expiring.expireWith(callerOf(handshakeOf(detected)))
 	to.deliver(detected)
 }
 
@@ -175,7 +174,8 @@ const httpsAdvice = "this port requires TLS, but the request was plain HTTP: use
 
 // detectProtocol performs the TLS handshake, if any, and finds out the protocol of a connection. It returns the
 // connection to serve, and the protocol's listener.
-func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn, *muxListener, error) {
+func (m *Mux) detectProtocol(ctx context.Context, expiring *expiringConnection) (net.Conn, *muxListener, error) {
+	var connection net.Conn = expiring
 	if err := connection.SetDeadline(time.Now().Add(detectTimeout)); err != nil {
 		return nil, nil, err
 	}
@@ -192,6 +192,11 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 				awaitHangUp(connection)
 			}
 			return nil, nil, err
+		}
+		// A request that was read before this point is served from a buffer, so it must have arrived before the expiry.
+		expiring.expireWith(callerOf(handshakeOf(secured)))
+		if expiring.hasExpired() {
+			return nil, nil, errCertificateExpired
 		}
 		switch secured.ConnectionState().NegotiatedProtocol {
 		case "h2":
