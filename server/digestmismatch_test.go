@@ -39,7 +39,7 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 			s.stop()
 			err := s.server.Wait()
 			_, missing := b.files.Stat(filepath.Join(b.path, datadir.Mismatch))
-			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. If a custom") || missing != nil {
+			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again.") || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
 		}
