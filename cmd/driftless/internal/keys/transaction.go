@@ -181,13 +181,13 @@ func changeIf(ctx context.Context, c *client.Client, expected uint64, change cli
 	if err != nil || outcome.Applied {
 		return outcome.Applied, outcome.Revision, err
 	}
-	now, err := withoutValue(ctx, c, change.Key, client.Linearizable)
+	now, err := withoutValue(ctx, c, change.Key)
 	return false, now.Revision, err
 }
 
 // withoutValue reads a key's revision and TTL. The item is zero if the key does not exist.
-func withoutValue(ctx context.Context, c *client.Client, key string, freshness client.Freshness) (client.Item, error) {
-	page, err := c.Range(ctx, client.Range{Prefix: key, Limit: 1, KeysOnly: true, Freshness: freshness})
+func withoutValue(ctx context.Context, c *client.Client, key string) (client.Item, error) {
+	page, err := c.Range(ctx, client.Range{Prefix: key, Limit: 1, KeysOnly: true})
 	if len(page.Items) == 0 || page.Items[0].Key != key {
 		return client.Item{}, err
 	}
@@ -298,7 +298,7 @@ func (b *batch) dropExisting(failed int) {
 	for i := failed + 1; i < len(existing); i++ {
 		reads.Go(func() {
 			// If the read fails, the next transaction finds out whether the key exists.
-			item, _ := withoutValue(b.context, b.client, b.conditions[i].Key, client.Linearizable)
+			item, _ := withoutValue(b.context, b.client, b.conditions[i].Key)
 			existing[i] = item.Key
 		})
 	}
