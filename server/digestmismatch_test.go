@@ -39,7 +39,9 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 			s.stop()
 			err := s.server.Wait()
 			_, missing := b.files.Stat(filepath.Join(b.path, datadir.Mismatch))
-			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again.") || missing != nil {
+			const want = "at index 5, as before it was started again. If a custom state machine depends on its host, " +
+				"such as on the time zone, fix that first. To replace the server"
+			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), want) || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
 		}
