@@ -100,13 +100,14 @@ func crowd(c *fixtures.Cluster, id raft.ID, clients, watches int) (leave func())
 }
 
 func TestServersThatAreAllCrowdedForAnHourServeEarlierClientsAndTheStatus(t *testing.T) {
-	t.Run("connections", func(t *testing.T) { expectWhileCrowded(t, 32, 3, "OK BUSY OK") })
-	t.Run("both", func(t *testing.T) { expectWhileCrowded(t, 32, 4, "OK BUSY OK") })
-	t.Run("watches", func(t *testing.T) { expectWhileCrowded(t, 4, 25, "OK OK OK") })
+	minutes := slow.Pick(1, 65)
+	t.Run("connections", func(t *testing.T) { expectWhileCrowded(t, minutes, 32, 3, "OK BUSY OK") })
+	t.Run("both", func(t *testing.T) { expectWhileCrowded(t, minutes, 32, 4, "OK BUSY OK") })
+	t.Run("watches", func(t *testing.T) { expectWhileCrowded(t, minutes, 4, 25, "OK OK OK") })
 }
 
 // expectWhileCrowded checks the outcomes of the status, of a new client's put and of an earlier client's put.
-func expectWhileCrowded(t *testing.T, clients, watches int, want string) {
+func expectWhileCrowded(t *testing.T, minutes, clients, watches int, want string) {
 	fixtures.WithCluster(t, 3, withMemory(tinyBytes), func(c *fixtures.Cluster) {
 		c.Ctx = c.Context() // The cluster's own context would end too soon.
 		defer fixtures.ExpectSameTerm(c)()
@@ -117,7 +118,7 @@ func expectWhileCrowded(t *testing.T, clients, watches int, want string) {
 			leaves = append(leaves, crowd(c, id, clients, watches))
 		}
 		forwarded := metadata.AppendToOutgoingContext(c.Ctx, protocol.ForMetadata, protocol.ForLeader)
-		for minute := range slow.Pick(1, 65) {
+		for minute := range minutes {
 			for id := range c.Services {
 				late := c.Dial(id)
 				got := fmt.Sprint(outcomeOf(statusOver(c.Ctx, late)), " ", putOverGRPC(late)(forwarded, nil), " ", earlier(forwarded, nil))
