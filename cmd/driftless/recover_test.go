@@ -2,12 +2,14 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
@@ -127,4 +129,23 @@ func TestARecoveryCreatesNothingWhileADirectoryIsUnreadOrItsRulesWouldEnd(t *tes
 	u.expect("cluster status", cli.ExitFailed, "no cluster yet")
 	u.mustRun("cluster recover " + u.disk(1) + " " + places[1])
 	u.expect("kv get a", cli.ExitOK, "1")
+}
+
+func TestDataThatHasHadAccessRulesIsRecoveredOntoAServerWithRules(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u, directory, rules := newUser(t), clitest.NewCertificates(t), filepath.Join(t.TempDir(), "rules")
+	clitest.WriteText(t, rules, "shop write shop/\n")
+	end := u.serve("--config", u.tlsSettings(directory, 1), "--access", rules)
+	u.serve("--config", u.tlsSettings(directory, 2), "--access", rules)
+	u.useTLS(directory, 1)
+	u.mustRun("kv put shop/a kept")
+	end()
+	if _, err := os.Stat(filepath.Join(u.disk(1), datadir.HadRules)); err != nil {
+		t.Fatalf("got %v, want a directory that has had access rules", err)
+	}
+	fresh, admin := addressOf(u.port+102), filepath.Join(directory, "clients", "admin")
+	u.mustRun(fmt.Sprintf("context add new %s --ca %[2]s/ca.pem --certificate %[2]s/client.pem", fresh, admin))
+	u.mustRun("cluster recover " + u.disk(1) + " 2=" + fresh)
+	u.expect("kv get shop/a", cli.ExitOK, "kept")
 }

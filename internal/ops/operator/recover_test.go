@@ -1,13 +1,23 @@
 package operator
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -77,5 +87,39 @@ func TestARecoveryNamesTheClusterThatItHasCreated(t *testing.T) {
 	(&RecoverResult{Created: "a1"}).WriteText(&out)
 	if got, want := out.String(), "Cluster a1 was created with all of them"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}
+
+// A lateServer is empty, and fails the first request for its status.
+type lateServer struct {
+	api.UnimplementedClusterServer
+	failure  codes.Code
+	rules    string
+	wasAsked atomic.Bool
+}
+
+func (l *lateServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	if !l.wasAsked.Swap(true) {
+		return nil, status.Error(l.failure, "not now")
+	}
+	return &api.StatusResponse{Settings: map[string]string{protocol.AccessSetting: l.rules}}, nil
+}
+
+func TestDataThatHasHadAccessRulesIsReadOnlyForAServerThatHasShownItsRules(t *testing.T) {
+	t.Parallel()
+	const isRead, isSilent = "the data is read", "no cluster was created: server 2 does not answer"
+	// The restore needs the data first, so a recovery that does not read it has created nothing.
+	from := &Survivor{Report: &RecoverResult{}, hadRules: true, Write: func(io.Writer) error { return errors.New(isRead) }}
+	for server, want := range map[*lateServer]string{
+		{failure: codes.Internal}:                       isSilent,
+		{failure: codes.DeadlineExceeded}:               isSilent,
+		{failure: codes.Unavailable}:                    "server 2 has none",
+		{failure: codes.Unavailable, rules: "checksum"}: isRead,
+	} {
+		at := scripted.Serve(t, server)
+		_, got := (&Session{Client: scripted.ClientOf(t, at)}).Recover(t.Context(), from, []Server{{2, at}})
+		if !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("after %v, with the rules %q: got %v, want %q", server.failure, server.rules, got, want)
+		}
 	}
 }

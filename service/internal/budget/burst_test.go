@@ -289,6 +289,20 @@ func TestATransactionWithVeryManyPartsIsRefusedBeforeItIsDecoded(t *testing.T) {
 	})
 }
 
+func TestAFullTransactionIsApplied(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		// The values are long because the parts of a short message are not counted.
+		full, value := &api.TransactRequest{}, make([]byte, 4<<10)
+		for i := range 128 {
+			full.Conditions = append(full.Conditions, &api.Condition{Key: fmt.Sprint(i)})
+			full.Changes = append(full.Changes, &api.Change{Key: fmt.Sprint(i), Value: value})
+		}
+		if got, err := api.NewCoordinationClient(c.Dial(1)).Transact(c.Ctx, full); !got.GetApplied() || got.GetRevision() != 128 {
+			c.Errorf("got %v and %v, want it applied at revision 128", got, err)
+		}
+	})
+}
+
 func TestACompressedMessageHasTheSameLimitAsAnyOther(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
 		for _, options := range [][]grpc.CallOption{nil, {grpc.UseCompressor(gzip.Name)}} {
