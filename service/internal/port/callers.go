@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -70,14 +69,13 @@ func withCaller(ctx context.Context, connection net.Conn) context.Context {
 }
 
 // HTTPCaller returns the certificate of the client that made an HTTP request, or nil. If the request came through the
-// application's own HTTP server instead of a [Mux], the certificate is returned only if that server has verified it and
-// it has not expired.
+// application's own HTTP server instead of a [Mux], the certificate is returned only if that server has verified it.
 func HTTPCaller(r *http.Request) *x509.Certificate {
 	if caller, isOwnPort := r.Context().Value(callerKey{}).(*x509.Certificate); isOwnPort {
 		return caller
 	}
-	if caller := callerOf(r.TLS); caller != nil && len(r.TLS.VerifiedChains) > 0 && time.Now().Before(caller.NotAfter) {
-		return caller
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		return callerOf(r.TLS)
 	}
 	return nil
 }
