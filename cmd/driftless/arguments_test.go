@@ -127,7 +127,7 @@ func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, line := range []string{"n -5 --json", "--timeout", "-- -h --", "--context -1 a b"} {
+	for _, line := range []string{"n -5 --json", "--timeout", "-- -h --", "--context -1 a b", "k -", "k -- -", "- -"} {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
@@ -136,7 +136,10 @@ func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
 		sorted := func(list []string) []string {
 			return slices.DeleteFunc(slices.Sorted(slices.Values(list)), func(word string) bool { return word == "--" })
 		}
-		if err == nil && !slices.Equal(sorted(normal), sorted(words)) {
+		// Only the value may go, and only if it is a dash, which means standard input.
+		isWhole := slices.Equal(sorted(normal), sorted(words))
+		readsInput := len(normal) >= 2 && normal[len(normal)-2] == "--" && slices.Equal(sorted(append(normal, "-")), sorted(words))
+		if err == nil && !isWhole && !readsInput {
 			t.Errorf("%q became %q", words, normal)
 		}
 	})
