@@ -62,7 +62,7 @@ export class Pico {
 			const [word] = line.split(' ');
 			if (word !== 'leads' && word !== 'follows') return;
 			this.leads = word === 'leads';
-			cluster.events.push({ at: chip.now, id: this.id, what: word });
+			cluster.events.push({ at: chip.now, id: this.id, what: word, term: Number(line.match(/ term=(\d+)/)?.[1]) });
 		});
 		chip.gpio[relayPin].addListener((level) => {
 			if (this.drives === (level === GPIOPinState.High)) return;
@@ -143,7 +143,7 @@ export class Pico {
 	}
 }
 
-/** @typedef {{at: number, id: number, what: 'leads' | 'follows' | 'drives' | 'releases' | 'off' | 'watchdog'}} Event */
+/** @typedef {{at: number, id: number, what: 'leads' | 'follows' | 'drives' | 'releases' | 'off' | 'watchdog', term?: number}} Event */
 
 export class Cluster {
 	now = 0;

@@ -49,8 +49,10 @@ export function judge(events) {
 	/** @type {{drops: string[], elections: string[], overlaps: string[], resets: string[]}} */
 	const found = { drops: [], elections: [], overlaps: [], resets: [] };
 	const driving = new Set();
-	let leader = 0;
-	for (const { at, id, what } of [...events].sort((a, b) => a.at - b.at)) {
+	let [leader, leadersTerm] = [0, 0];
+	for (const { at, id, what, term = 0 } of [...events].sort((a, b) => a.at - b.at)) {
+		// After a power cut two boards may stand, and the winner of the earlier term may learn of its votes last.
+		if (what === 'leads' && leader !== 0 && term < leadersTerm) continue;
 		const where = `board ${id} at ${seconds(at)}`;
 		if (what === 'releases') found.drops.push(where);
 		if (what === 'watchdog') found.resets.push(where);
@@ -58,7 +60,7 @@ export function judge(events) {
 		if (leader !== 0 && (what === 'leads' || (what === 'follows' && id === leader))) found.elections.push(where);
 		if (what === 'drives') driving.add(id);
 		if (what === 'releases' || what === 'off') driving.delete(id);
-		if (what === 'leads') leader = id;
+		if (what === 'leads') [leader, leadersTerm] = [id, term];
 		if ((what === 'follows' || what === 'off') && id === leader) leader = 0;
 	}
 	return found;
