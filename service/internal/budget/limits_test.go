@@ -79,18 +79,20 @@ func TestApplicationsLeaveConnectionsForTheStatus(t *testing.T) {
 	})
 }
 
-// crowd opens connections with some watches each, and keeps them until the returned function is called.
+// crowd opens connections with some watches each, and keeps them until the returned function is called. They take turns,
+// so that each gets a watch: a server closes a connection that has been idle for an hour.
 func crowd(c *fixtures.Cluster, id raft.ID, clients, watches int) (leave func()) {
 	var connections []*grpc.ClientConn
 	for range clients {
-		connection := c.Dial(id, grpc.WithIdleTimeout(0))
-		connections = append(connections, connection)
-		for range watches {
+		connections = append(connections, c.Dial(id))
+	}
+	for range watches {
+		for _, connection := range connections {
 			if stream, err := api.NewKeyValueClient(connection).Watch(c.Ctx, &api.WatchRequest{Prefix: "idle"}); err == nil {
 				_, _ = stream.Recv() // The last watches are refused.
 			}
+			time.Sleep(200 * time.Millisecond)
 		}
-		time.Sleep(200 * time.Millisecond)
 	}
 	return func() {
 		for _, connection := range connections {
