@@ -118,7 +118,7 @@ func obstacleToCreating(seen Observations) Step {
 		return refuse("the server at %s %w %s already", used.Address, ErrHasCluster, wording.ClusterName(used.Status.GetCluster()))
 	}
 	if silent := seen.first(Observed.isSilent); silent != nil { // It may hold the data.
-		return Step{Verdict: Refuse, Reason: silent.silence()}
+		return Step{Verdict: Refuse, Reason: silent.Silence()}
 	}
 	if claimed := seen.first(func(s Observed) bool { return s.Claim != nil }); claimed != nil {
 		return refuse("%s", claimed.Claim.advice(claimed.Address))

@@ -39,7 +39,7 @@ func (l FollowList) next(seen Observations) Step {
 		}
 	}
 	if silent := seen.first(Observed.isSilent); silent != nil {
-		return Step{Verdict: Wait, Reason: silent.silence()}
+		return Step{Verdict: Wait, Reason: silent.Silence()}
 	}
 	if !seen.AllEmpty() {
 		return wait("%w: most servers of the cluster must run, and be among Config.Members", ErrNoLeader)

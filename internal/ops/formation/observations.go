@@ -112,7 +112,8 @@ func (s Observed) state() *firststate.Report {
 // rulesChecksum is empty if the server has no access rules.
 func (s Observed) rulesChecksum() string { return s.Status.GetSettings()[protocol.AccessSetting] }
 
-func (s Observed) silence() error {
+// Silence returns the error that describes a server without a status.
+func (s Observed) Silence() error {
 	if s.ID == 0 {
 		return fmt.Errorf("the member at %s does not answer: %s", s.Address, s.Problem)
 	}

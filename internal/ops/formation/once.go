@@ -22,7 +22,7 @@ type CreateOnce struct {
 
 func (c CreateOnce) next(seen Observations) Step {
 	if silent := seen.first(Observed.isSilent); silent != nil {
-		return refuse("no cluster was created: %w", silent.silence())
+		return refuse("no cluster was created: %w", silent.Silence())
 	}
 	begun := seen.first(Observed.hasCluster)
 	if begun == nil {

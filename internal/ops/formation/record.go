@@ -21,7 +21,7 @@ type FollowRecord struct {
 
 func (r FollowRecord) next(seen Observations) Step {
 	if silent := seen.first(Observed.isSilent); silent != nil {
-		return Step{Verdict: Refuse, Reason: silent.silence()}
+		return Step{Verdict: Refuse, Reason: silent.Silence()}
 	}
 	switch own := *seen.first(func(s Observed) bool { return s.ID == r.ID }); {
 	case r.Handover == Never && own.isEmpty():
