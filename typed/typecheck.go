@@ -24,23 +24,11 @@ type part struct {
 // ends the recursion for a type that contains itself.
 type typeCheck map[part]bool
 
-// mustSurviveJSON panics if JSON would not restore some part of a type. Otherwise it returns all parts.
-func mustSurviveJSON(t reflect.Type) typeCheck {
-	parts := typeCheck{}
-	if err := parts.check(part{t, true}, t.String()); err != nil {
+// mustSurviveJSON panics if JSON would not restore some part of a type.
+func mustSurviveJSON(t reflect.Type) {
+	if err := (typeCheck{}).check(part{t, true}, t.String()); err != nil {
 		panic("typed: " + err.Error())
 	}
-	return parts
-}
-
-// hasOwnEncoding reports whether a part other than a time has its own marshalling method.
-func (c typeCheck) hasOwnEncoding() bool {
-	for t := range c {
-		if encodesItself(reflect.PointerTo(t.Type)) && !isTime(t.Type) {
-			return true
-		}
-	}
-	return false
 }
 
 // check returns an error if JSON would not restore some part of a type. The error names that part, starting from path.
