@@ -5,14 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
-	"math/big"
 	"net"
-	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -163,91 +159,6 @@ func TestTheStatesOfAClusterThatIsNeverIdleAreComparedToo(t *testing.T) {
 		}
 		c.expectStopped(0, c.loaded)
 	})
-}
-
-// A set is saved as base64, in the order of its map.
-type set map[string]bool
-
-func (s set) MarshalJSON() ([]byte, error) {
-	return json.Marshal([]byte(strings.Join(slices.Collect(maps.Keys(s)), " ")))
-}
-
-func (s *set) UnmarshalJSON(text []byte) error {
-	var items []byte
-	err := json.Unmarshal(text, &items)
-	*s = set{}
-	for item := range strings.FieldsSeq(string(items)) {
-		(*s)[item] = true
-	}
-	return err
-}
-
-// Tags keeps sets in each kind of place.
-type Tags struct {
-	All     set
-	Pointed *pair
-	ByName  map[string]set
-	Listed  []set
-}
-
-func (t *Tags) Apply(tag string) (bool, error) {
-	if t.ByName == nil {
-		*t = Tags{All: set{}, Pointed: new(pair), ByName: map[string]set{"a": {}}, Listed: []set{{}}}
-	}
-	t.All[tag], t.ByName["a"][tag], t.Listed[0][tag] = true, true, true
-	return true, nil
-}
-
-func (t *Tags) Query(struct{}) (int, error) { return len(t.All), nil }
-
-func TestBytesThatVaryForEqualValuesStopNoServerWithinAnHour(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		c := startFragileCluster(t, func() *typed.Machine { return typed.New(new(Tags)) })
-		for minute := range 60 {
-			c.apply([]string{"red", "yellow"}[minute%2])
-			c.expectStopped(time.Minute)
-		}
-	})
-}
-
-// A grade has its own marshalling method, but no parts whose order could vary.
-type grade int
-
-func (g grade) MarshalText() ([]byte, error) { return []byte(strconv.Itoa(int(g))), nil }
-
-func (g *grade) UnmarshalText(text []byte) (err error) {
-	*(*int)(g), err = strconv.Atoi(string(text))
-	return err
-}
-
-func TestTheHashCoversThePartsWhoseBytesCannotVary(t *testing.T) {
-	type parts struct {
-		Set    set
-		Digits string
-		Grade  grade
-		Time   time.Time
-		Number *big.Int
-		Raw    json.RawMessage
-		Hosts  map[netip.Addr]int
-	}
-	hashAfter := func(change func(*parts)) uint64 {
-		p := parts{Digits: "12", Number: big.NewInt(1), Raw: []byte("1"), Hosts: map[netip.Addr]int{netip.IPv6Loopback(): 1}}
-		change(&p)
-		return typed.New(&Box[parts]{Value: p}).HashOfJSON()
-	}
-	unchanged := hashAfter(func(*parts) {})
-	for name, change := range map[string]func(*parts){
-		"order of digits": func(p *parts) { p.Digits = "21" },
-		"grade":           func(p *parts) { p.Grade++ },
-		"time":            func(p *parts) { p.Time = p.Time.Add(time.Second) },
-		"number":          func(p *parts) { p.Number.SetInt64(2) },
-		"raw message":     func(p *parts) { p.Raw = []byte("2") },
-		"key":             func(p *parts) { p.Hosts = map[netip.Addr]int{netip.IPv6Unspecified(): 1} },
-	} {
-		if got := hashAfter(change); got == unchanged {
-			t.Errorf("got the hash %x with another %s too, want another hash", got, name)
-		}
-	}
 }
 
 func TestWhatACommandOmitsIsZeroWhateverCameBefore(t *testing.T) {

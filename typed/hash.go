@@ -1,52 +1,112 @@
 package typed
 
 import (
-	"encoding"
 	"encoding/json"
-	"errors"
+	"math"
 	"math/big"
 	"reflect"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/checksum"
 )
 
-// HashOfJSON encodes the state, and returns a hash of the result. Servers compare it from time to time.
+// HashState returns a hash of the state's values, which servers compare from time to time.
 //
-// A different hash stops a server, so the hash leaves out each struct, map and slice that has its own marshalling method,
-// except for a time, a [big.Int], a [json.RawMessage] and the key of a map. Such a method may encode equal values as
-// different bytes, for example if it follows the order of a map or uses gob.
-func (m *Machine) HashOfJSON() uint64 {
-	encoded, _ := marshalComparable(m.state) // The next snapshot reports any error.
-	return checksum.Digest(encoded)
-}
-
-func marshalComparable(state any) (_ []byte, err error) {
-	defer recoverAs(&err)
-	return jsonv2.Marshal(state, jsonv1.DefaultOptionsV1(), jsonv2.WithMarshalers(withoutVaryingParts))
-}
-
-var withoutVaryingParts = jsonv2.JoinMarshalers(
-	jsonv2.MarshalToFunc(leaveOutIfVarying[json.Marshaler]),
-	jsonv2.MarshalToFunc(leaveOutIfVarying[encoding.TextMarshaler]),
-)
-
-// leaveOutIfVarying writes null for a part whose bytes may vary. For any other part it asks for the usual encoding.
-func leaveOutIfVarying[Marshaler any](to *jsontext.Encoder, pointer Marshaler) error {
-	within, tokens := to.StackIndex(to.StackDepth())
-	if isKey := within == '{' && tokens%2 == 0; isKey || !mayVary(reflect.TypeOf(pointer).Elem()) {
-		return errors.ErrUnsupported
+// A different hash stops a server, so the hash covers only what a snapshot is sure to restore. It leaves out the fields
+// that are tagged `json:"-"`, and each type that has its own marshalling method, except for [time.Time], [big.Int] and
+// [json.RawMessage]. Equal values of such a type may differ both in memory and in their encoding.
+func (m *Machine) HashState() uint64 {
+	h := hasher{shapes: map[reflect.Type]*shape{}}
+	if hash := h.hash(reflect.ValueOf(m.state), 0); !h.isTooDeep {
+		return hash
 	}
-	return to.WriteToken(jsontext.Null)
+	return 0
 }
 
-// mayVary reports whether the marshalling method of a type may encode equal values as different bytes.
-func mayVary(t reflect.Type) bool {
-	if isTime(t) || t == reflect.TypeFor[big.Int]() || t == reflect.TypeFor[json.RawMessage]() {
-		return false
+// hashDepthMax ends the hashing of a state with a cycle. The next snapshot reports that cycle.
+const hashDepthMax = 1000
+
+// A hasher computes the hash of one state.
+type hasher struct {
+	shapes    map[reflect.Type]*shape
+	isTooDeep bool
+}
+
+// A shape says how the values of a type are hashed.
+type shape struct {
+	byEncoding, isLeftOut bool
+	fields                []int // These are the indexes of a struct's fields, except for those that JSON leaves out.
+}
+
+func (h *hasher) shapeOf(t reflect.Type) *shape {
+	if known := h.shapes[t]; known != nil {
+		return known
 	}
-	return t.Kind() == reflect.Struct || t.Kind() == reflect.Map || t.Kind() == reflect.Slice
+	s := new(shape)
+	switch {
+	case t == reflect.TypeFor[time.Time](), t == reflect.TypeFor[big.Int](), t == reflect.TypeFor[json.RawMessage]():
+		s.byEncoding = true
+	case encodesItself(reflect.PointerTo(t)):
+		s.isLeftOut = true
+	case t.Kind() == reflect.Struct:
+		for field := range t.Fields() {
+			if field.Tag.Get("json") != "-" {
+				s.fields = append(s.fields, field.Index[0])
+			}
+		}
+	}
+	h.shapes[t] = s
+	return s
+}
+
+func (h *hasher) hash(v reflect.Value, depth int) uint64 {
+	h.isTooDeep = h.isTooDeep || depth > hashDepthMax
+	switch s := h.shapeOf(v.Type()); {
+	case s.isLeftOut || h.isTooDeep:
+		return 0
+	case s.byEncoding && v.CanInterface():
+		if v.CanAddr() {
+			v = v.Addr()
+		}
+		encoded, _ := marshal(v.Interface()) // The next snapshot reports any error.
+		return checksum.Digest(encoded)
+	case v.Kind() == reflect.String:
+		return checksum.Digest([]byte(v.String()))
+	case v.CanInt():
+		return uint64(v.Int())
+	case v.CanUint():
+		return v.Uint()
+	case v.CanFloat():
+		return math.Float64bits(v.Float() + 0) // The addition turns -0 into 0, as a snapshot may.
+	case v.Kind() == reflect.Bool && v.Bool():
+		return 1
+	default:
+		return h.hashParts(v, s, depth+1)
+	}
+}
+
+func (h *hasher) hashParts(v reflect.Value, s *shape, depth int) (hash uint64) {
+	switch v.Kind() {
+	case reflect.Struct:
+		for _, i := range s.fields {
+			hash = checksum.Mix(hash, h.hash(v.Field(i), depth))
+		}
+	case reflect.Slice, reflect.Array:
+		if v.Type() == reflect.TypeFor[[]byte]() {
+			return checksum.Digest(v.Bytes())
+		}
+		for i := range v.Len() {
+			hash = checksum.Mix(hash, h.hash(v.Index(i), depth))
+		}
+	case reflect.Map:
+		for key, value := range v.Seq2() { // A sum does not depend on the order.
+			hash += checksum.Mix(checksum.Mix(0, h.hash(key, depth)), h.hash(value, depth))
+		}
+	case reflect.Pointer:
+		if !v.IsNil() {
+			return checksum.Mix(0, h.hash(v.Elem(), depth))
+		}
+	default:
+	}
+	return hash
 }
