@@ -5,6 +5,7 @@ package memcluster
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"maps"
 	"net"
@@ -22,6 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -147,10 +149,10 @@ func (c *Cluster[S]) Bootstrap(cluster uint64, ids ...raft.ID) {
 	synctest.Wait()
 }
 
-// Kill stops a service without transferring leadership.
+// Kill stops a service without transferring leadership. If the power of its disk was cut, it may have stopped already.
 func (c *Cluster[S]) Kill(id raft.ID) {
 	c.Helper()
-	if err := kill(c.Services[id]); err != nil {
+	if err := kill(c.Services[id]); err != nil && !errors.Is(err, memfs.ErrKilled) {
 		c.Error(err)
 	}
 }
