@@ -32,23 +32,24 @@ const handoverSample = 19
 // Each lasting fault is played at the leader alone, at one other voter, and at all servers.
 func TestHandoversEndAlthoughFaultsLastAnHour(t *testing.T) {
 	slow.Test(t)
+	lasts := slow.Pick(3*time.Minute, time.Hour)
 	for _, row := range reasonsToLeave {
 		if row.restarts {
 			continue
 		}
-		playHandover(t, row, among(3, "healthy"), time.Hour)
+		playHandover(t, row, among(3, "healthy"), lasts)
 		if row.isOnlyAtLeader {
-			playHandover(t, row, among(3, "all full log", hasFullLog, hasFullLog), time.Hour)
-			playHandover(t, row, among(3, "all hung machine", hasHungMachine, hasHungMachine), time.Hour)
+			playHandover(t, row, among(3, "all full log", hasFullLog, hasFullLog), lasts)
+			playHandover(t, row, among(3, "all hung machine", hasHungMachine, hasHungMachine), lasts)
 		} else {
-			playHandover(t, row, among(3, "all "+row.name, row.ailment, row.ailment), time.Hour)
+			playHandover(t, row, among(3, "all "+row.name, row.ailment, row.ailment), lasts)
 		}
 	}
 	for _, a := range lastingAilments {
-		playHandover(t, leavesWithHungMachine, among(3, "one "+a.name, a), time.Hour)
+		playHandover(t, leavesWithHungMachine, among(3, "one "+a.name, a), lasts)
 	}
-	playHandover(t, leavesWithFullLog, among(3, "all slow disk", hasSlowDisk, hasSlowDisk), time.Hour)
-	playHandover(t, leavesWithHungMachine, among(3, "all slow disk", hasSlowDisk, hasSlowDisk), time.Hour)
+	playHandover(t, leavesWithFullLog, among(3, "all slow disk", hasSlowDisk, hasSlowDisk), lasts)
+	playHandover(t, leavesWithHungMachine, among(3, "all slow disk", hasSlowDisk, hasSlowDisk), lasts)
 }
 
 func playHandover(t *testing.T, row reasonToLeave, column stateOfVoters, lasts time.Duration) {
