@@ -24,6 +24,7 @@ func TestAGRPCStreamOverHTTP1IsRefusedAtOnceWithItsCause(t *testing.T) {
 			m := startMux(t, nil)
 			server := NewHTTPServer(http.NotFoundHandler(), slog.New(slog.DiscardHandler))
 			go server.Serve(m.mux.HTTP())
+			defer time.Sleep(time.Second) // Package http lingers for half a second after a request that it has not read to its end.
 			defer server.Close()
 			proxy := m.connect(nil)
 			defer proxy.Close()
