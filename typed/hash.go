@@ -10,12 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/checksum"
 )
 
-// HashState returns a hash of the state's values, which servers compare from time to time.
+// HashOfTypedState returns a hash of the state's values, which servers compare from time to time.
 //
 // A different hash stops a server, so the hash covers only what a snapshot is sure to restore. It leaves out the fields
 // that are tagged `json:"-"`, and each type that has its own marshalling method, except for [time.Time], [big.Int] and
 // [json.RawMessage]. Equal values of such a type may differ both in memory and in their encoding.
-func (m *Machine) HashState() uint64 {
+func (m *Machine) HashOfTypedState() uint64 {
 	h := hasher{shapes: map[reflect.Type]*shape{}}
 	if hash := h.hash(reflect.ValueOf(m.state), 0); !h.isTooDeep {
 		return hash

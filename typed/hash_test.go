@@ -102,7 +102,7 @@ func hashAfter(change func(*hashed)) uint64 {
 	box := &Box[hashed]{Value: hashed{Text: "12", Pair: [2]int{1, 2}, Counts: map[int]int{1: 2, 2: 1}, Times: map[string]time.Time{"a": {}}}}
 	m := typed.New(box)
 	change(&box.Value)
-	return m.HashState()
+	return m.HashOfTypedState()
 }
 
 func TestEachValueThatASnapshotRestoresChangesTheHash(t *testing.T) {
