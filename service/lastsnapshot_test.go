@@ -4,6 +4,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -44,6 +45,10 @@ func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *test
 	withCustomMachines(t, 3, func(c *fixtures.Cluster) {
 		leader := c.Leader()
 		expect.Success(c, applyAt(c, leader))
+		// A follower whose snapshot took no time could be done before the command has reached its log.
+		for id := range c.Services {
+			slowSyncs(time.Millisecond)(c, id)
+		}
 		release := make(chan struct{})
 		held := samples.DelayingContext{Context: c.Ctx, Delay: func() { <-release }} // The command waits after its admission.
 		applied := fixtures.InBackground(func() error {
