@@ -1,9 +1,6 @@
 package typed
 
-import (
-	"encoding/json"
-	"reflect"
-)
+import "reflect"
 
 // A copier makes a deep copy of a state, to shorten the pause for a snapshot.
 //
@@ -17,50 +14,14 @@ import (
 // The copy no longer shows which parts of the original shared memory, so the copier records the original's regions for
 // [comparison.checkSharing]. If a part of the state can't be copied, the whole comparison happens during the pause.
 type copier struct {
-	layouts map[reflect.Type]*layout
+	layouts layouts
 	regions regions // These are the regions of the original, not of the copy.
-}
-
-// A layout says how the values of a type are copied.
-type layout struct {
-	// flat says that an assignment copies a value, because the value refers to nothing that can change.
-	flat bool
-	// opaque says that a value can't be copied: its type encodes itself, and only the type's author knows what its
-	// references mean.
-	opaque bool
-	// fields are the indexes of a struct's fields, except for those that JSON leaves out.
-	fields []int
-}
-
-func (c *copier) layoutOf(t reflect.Type) *layout {
-	if known := c.layouts[t]; known != nil {
-		return known
-	}
-	l := new(layout)
-	switch kind := t.Kind(); {
-	case kind <= reflect.Complex128, kind == reflect.String, isTime(t):
-		l.flat = true
-	case kind == reflect.Array:
-		l.flat = c.layoutOf(t.Elem()).flat
-	case kind == reflect.Struct:
-		l.flat = true
-		for field := range t.Fields() {
-			kept := field.Tag.Get("json") != "-"
-			if kept {
-				l.fields = append(l.fields, field.Index[0])
-			}
-			l.flat = l.flat && kept && c.layoutOf(field.Type).flat
-		}
-	}
-	l.opaque = !l.flat && t != reflect.TypeFor[json.RawMessage]() && encodesItself(reflect.PointerTo(t))
-	c.layouts[t] = l
-	return l
 }
 
 // copy makes to, which must be a zero value, a deep copy of from. Both must be addressable. Package json must have
 // encoded from already, which proves that it has no cycle. copy returns false if a part of from can't be copied.
 func (c *copier) copy(to, from reflect.Value) bool {
-	l := c.layoutOf(from.Type())
+	l := c.layouts.of(from.Type())
 	switch kind := from.Kind(); {
 	case l.flat:
 		to.Set(from)
@@ -94,7 +55,7 @@ func (c *copier) copyElements(to, from reflect.Value) bool {
 		c.regions.add(from, uintptr(from.Cap())*from.Type().Elem().Size())
 		to.Set(reflect.MakeSlice(from.Type(), from.Len(), from.Len()))
 	}
-	if c.layoutOf(from.Type().Elem()).flat {
+	if c.layouts.of(from.Type().Elem()).flat {
 		reflect.Copy(to, from)
 		return true
 	}

@@ -16,7 +16,7 @@ import (
 // that are tagged `json:"-"`, and each type that has its own marshalling method, except for [time.Time], [big.Int] and
 // [json.RawMessage]. Equal values of such a type may differ both in memory and in their encoding.
 func (m *Machine) HashOfTypedState() uint64 {
-	h := hasher{shapes: map[reflect.Type]*shape{}}
+	h := hasher{layouts: layouts{}}
 	if hash := h.hash(reflect.ValueOf(m.state), 0); !h.isTooDeep {
 		return hash
 	}
@@ -28,43 +28,24 @@ const hashDepthMax = 1000
 
 // A hasher computes the hash of one state.
 type hasher struct {
-	shapes    map[reflect.Type]*shape
+	layouts   layouts
 	isTooDeep bool
 }
 
-// A shape says how the values of a type are hashed.
-type shape struct {
-	byEncoding, isLeftOut bool
-	fields                []int // These are the indexes of a struct's fields, except for those that JSON leaves out.
-}
-
-func (h *hasher) shapeOf(t reflect.Type) *shape {
-	if known := h.shapes[t]; known != nil {
-		return known
-	}
-	s := new(shape)
-	switch {
-	case t == reflect.TypeFor[time.Time](), t == reflect.TypeFor[big.Int](), t == reflect.TypeFor[json.RawMessage]():
-		s.byEncoding = true
-	case encodesItself(reflect.PointerTo(t)):
-		s.isLeftOut = true
-	case t.Kind() == reflect.Struct:
-		for field := range t.Fields() {
-			if field.Tag.Get("json") != "-" {
-				s.fields = append(s.fields, field.Index[0])
-			}
-		}
-	}
-	h.shapes[t] = s
-	return s
+// isHashedAsJSON reports whether a type's own marshalling method is known to encode equal values as the same bytes.
+func isHashedAsJSON(t reflect.Type) bool {
+	return t == reflect.TypeFor[time.Time]() || t == reflect.TypeFor[big.Int]() || t == reflect.TypeFor[json.RawMessage]()
 }
 
 func (h *hasher) hash(v reflect.Value, depth int) uint64 {
 	h.isTooDeep = h.isTooDeep || depth > hashDepthMax
-	switch s := h.shapeOf(v.Type()); {
-	case s.isLeftOut || h.isTooDeep:
+	switch l := h.layouts.of(v.Type()); {
+	case h.isTooDeep:
 		return 0
-	case s.byEncoding && v.CanInterface():
+	case l.hasOwnEncoding:
+		if !isHashedAsJSON(v.Type()) || !v.CanInterface() {
+			return 0
+		}
 		if v.CanAddr() {
 			v = v.Addr()
 		}
@@ -81,14 +62,14 @@ func (h *hasher) hash(v reflect.Value, depth int) uint64 {
 	case v.Kind() == reflect.Bool && v.Bool():
 		return 1
 	default:
-		return h.hashParts(v, s, depth+1)
+		return h.hashParts(v, l, depth+1)
 	}
 }
 
-func (h *hasher) hashParts(v reflect.Value, s *shape, depth int) (hash uint64) {
+func (h *hasher) hashParts(v reflect.Value, l *layout, depth int) (hash uint64) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for _, i := range s.fields {
+		for _, i := range l.fields {
 			hash = checksum.Mix(hash, h.hash(v.Field(i), depth))
 		}
 	case reflect.Slice, reflect.Array:
