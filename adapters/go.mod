@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	// Users don't get the replacement below, so this names a commit: it needs no tag.
-	github.com/driftless-raft/driftless v0.0.0-20270110084221-39758ebc1dc9
+	github.com/driftless-raft/driftless v0.0.0-20270110091336-b50d3922db1a
 	// The oldest version with all types that the adapters use. A newer one here would raise that of every user.
 	github.com/hashicorp/raft v1.3.0
 	github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
